@@ -57,14 +57,14 @@ class ArchitectureTest {
             "watch",
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder VerifyRun Observation Asker Deadline Flow NodeProxy"
-                    + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor LoadReport LoadRun ServerLinkOpener LoadProgress Backup BackupAge VerifyCommand Until AcceptOption");
+            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder VerifyRun TopologyTracker Observation ServerInspector Deadline BytePump NodeProxy"
+                    + " ClientProgram Certificates PeriodicComparison WatcherLoop TopologyMonitor LoadReporter LoadRun ServerLinkOpener LoadProgress Backup BackupAgeOption VerifyCommand RestorePointArgument AcceptOption");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(
             "topology client nearcache", "",
-            "drill", "CopyPlan CopyWorkload Crew DatabaseWorkload Schedule Workload",
-            "sync", "CopyContext Serial SpoolRecord Ownership VerifyRun CutOverOrder",
+            "drill", "CopyPlan CopyWorkload ActorGroup DatabaseWorkload Schedule Workload",
+            "sync", "CopyContext FileId SpoolRecord TargetLease VerifyRun CutOverOrder",
             "readthrough", "CachedDatabase");
 
     /** The only internal package that other modules may use. */

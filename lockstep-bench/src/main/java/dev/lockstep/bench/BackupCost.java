@@ -11,7 +11,10 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import redis.clients.jedis.Jedis;
 
-/** Measures what a primary and its replica spend on one snapshot and the writes after it, beside {@code BGSAVE} and no backup. */
+/**
+ * Benchmarks the CPU time and forks that a continuous Lockstep backup costs a primary and its replica, compared with {@code BGSAVE} and
+ * with no backup.
+ */
 public final class BackupCost {
 
     private static final List<Options.Spec> OPTIONS = List.of(
@@ -22,7 +25,7 @@ public final class BackupCost {
             new Options.Spec("--rate", "writes per second", 25_000, 1),
             new Options.Spec("--heap", "of the backup's process, in MB", 256, 32));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("primary's CPU, s", 2, true),
             new ResultTable.Column("its forks", 0, false),
             new ResultTable.Column("replica's CPU, s", 2, false),
@@ -32,14 +35,14 @@ public final class BackupCost {
             new ResultTable.Column("Lockstep's peak memory, MB", 0, false));
 
     /** What runs beside the writes of a round. */
-    private enum Way {
+    private enum BackupMethod {
         LOCKSTEP("Lockstep"),
         BGSAVE("BGSAVE at the primary"),
         NO_BACKUP("No backup");
 
         private final String title;
 
-        Way(String title) {
+        BackupMethod(String title) {
             this.title = title;
         }
     }
@@ -71,42 +74,42 @@ public final class BackupCost {
                 MixedWrites writes = new MixedWrites(source.primary().port(), 20_000)) {
             CopyData.TOGETHER.fill(jedis, options.number("--keys"));
             jedis.waitReplicas(1, 0);
-            Results evidence = new Results(
+            Results results = new Results(
                     "backup-cost",
                     "Lockstep has a heap of " + options.number("--heap") + " MB; " + source.serverVersion(),
                     options,
                     out);
-            evidence.compare(
+            results.compare(
                     String.format(
                             Locale.ROOT,
                             "%,d keys, %,d writes/s for %,d s",
                             options.number("--keys"),
                             options.number("--rate"),
                             options.number("--millis") / 1000),
-                    FIGURES,
-                    List.of(Way.values()),
-                    way -> way.title,
+                    COLUMNS,
+                    List.of(BackupMethod.values()),
+                    method -> method.title,
                     new BackupCost(source, writes, options)::round);
-            evidence.write();
-            return evidence;
+            results.write();
+            return results;
         }
     }
 
-    private double[] round(Way way) throws InterruptedException, IOException {
+    private double[] round(BackupMethod method) throws InterruptedException, IOException {
         Path folder = primary.directory().resolve("backup");
         ServerCounters primaryBefore = ServerCounters.of(primary);
         ServerCounters replicaBefore = ServerCounters.of(replica);
         CopyMethod.Cost backupCost = new CopyMethod.Cost(0, 0, 0);
         double rate;
-        if (way == Way.LOCKSTEP) {
+        if (method == BackupMethod.LOCKSTEP) {
             try (BackupProcess backup = BackupProcess.backUp(primary.port(), folder, options.number("--heap"))) {
                 rate = write();
-                backup.awaitMoment();
-                backupCost = backup.end().cost();
+                backup.awaitRestorePoint();
+                backupCost = backup.finish().cost();
             }
-            Servers.remove(folder);
+            Servers.deleteRecursively(folder);
         } else {
-            if (way == Way.BGSAVE) {
+            if (method == BackupMethod.BGSAVE) {
                 primary.command("BGSAVE");
             }
             rate = write();
@@ -115,13 +118,13 @@ public final class BackupCost {
         while (String.valueOf(primary.command("INFO", "persistence")).contains("rdb_bgsave_in_progress:1")) {
             Thread.sleep(50);
         }
-        ServerCounters atPrimary = ServerCounters.of(primary);
-        ServerCounters atReplica = ServerCounters.of(replica);
+        ServerCounters primaryAfter = ServerCounters.of(primary);
+        ServerCounters replicaAfter = ServerCounters.of(replica);
         return new double[] {
-            atPrimary.allCpuSeconds() - primaryBefore.allCpuSeconds(),
-            (double) (atPrimary.forks() - primaryBefore.forks()),
-            atReplica.allCpuSeconds() - replicaBefore.allCpuSeconds(),
-            (double) (atReplica.forks() - replicaBefore.forks()),
+            primaryAfter.allCpuSeconds() - primaryBefore.allCpuSeconds(),
+            (double) (primaryAfter.forks() - primaryBefore.forks()),
+            replicaAfter.allCpuSeconds() - replicaBefore.allCpuSeconds(),
+            (double) (replicaAfter.forks() - replicaBefore.forks()),
             rate,
             backupCost.cpuSeconds(),
             backupCost.peakMegabytes()

@@ -12,7 +12,7 @@ import java.time.Instant;
 /** A backup or a restore in a JVM of its own, which prints the time and memory that it used. */
 final class BackupProcess implements AutoCloseable {
 
-    private static final Duration BOUND = Duration.ofMinutes(10);
+    private static final Duration TIMEOUT = Duration.ofMinutes(10);
 
     private final Process process;
     private final Path folder;
@@ -22,7 +22,7 @@ final class BackupProcess implements AutoCloseable {
         this.process = ProcessCopy.start(BackupProcess.class, heapMegabytes, job, folder, port);
     }
 
-    /** Runs until {@link #end}. */
+    /** Runs until {@link #finish}. */
     static BackupProcess backUp(int port, Path folder, int heapMegabytes) throws IOException {
         return new BackupProcess("backup", folder, port, heapMegabytes);
     }
@@ -32,13 +32,13 @@ final class BackupProcess implements AutoCloseable {
     }
 
     /** Waits until the backup has all that was written before this call. */
-    void awaitMoment() throws InterruptedException {
+    void awaitRestorePoint() throws InterruptedException {
         Instant now = Instant.now();
         while (BackupState.find(folder)
                 .flatMap(BackupState::latest)
                 .filter(now::isBefore)
                 .isEmpty()) {
-            if (!process.isAlive() || Instant.now().isAfter(now.plus(BOUND))) {
+            if (!process.isAlive() || Instant.now().isAfter(now.plus(TIMEOUT))) {
                 throw new IllegalStateException("The backup has no new moment");
             }
             Thread.sleep(100);
@@ -46,7 +46,7 @@ final class BackupProcess implements AutoCloseable {
     }
 
     /** Stops a backup, or waits for a restore. */
-    ProcessUsage end() throws IOException {
+    ProcessUsage finish() throws IOException {
         process.getOutputStream().close();
         return ProcessUsage.parse(new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8));
     }
@@ -56,15 +56,16 @@ final class BackupProcess implements AutoCloseable {
         process.destroyForcibly().onExit().join();
     }
 
+    /** Arguments: "backup" or "restore", the folder, and the server's port. */
     public static void main(String... arguments) throws IOException, InterruptedException {
-        long began = System.currentTimeMillis();
+        long startMillis = System.currentTimeMillis();
         Path folder = Path.of(arguments[1]);
         if (arguments[0].equals("restore")) {
             Restore.latest(folder).to(Servers.deployment(arguments[2])).run();
         } else {
             backUpUntilInputEnds(Backup.of(Servers.deployment(arguments[2]), folder));
         }
-        System.out.println(ProcessUsage.since(began));
+        System.out.println(ProcessUsage.since(startMillis));
     }
 
     private static void backUpUntilInputEnds(Backup backup) throws IOException, InterruptedException {

@@ -6,18 +6,18 @@ import java.util.List;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** Calls through a Lockstep view that send a whole window as one batch. */
+/** The benchmark adapter for Lockstep's batch API. It buffers {@code window} asynchronous calls, and sends them as one batch. */
 final class BatchCalls implements Calls {
 
     /** @param value null for a GET */
     private record PendingCall(
             String key,
             @Nullable String value,
-            BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {}
+            BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {}
 
     private final View<String, String> view;
     private final int window;
-    private final List<PendingCall> gathered = new ArrayList<>();
+    private final List<PendingCall> buffered = new ArrayList<>();
 
     BatchCalls(View<String, String> view, int window) {
         this.view = view;
@@ -40,19 +40,19 @@ final class BatchCalls implements Calls {
     }
 
     @Override
-    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        buffer(new PendingCall(key, null, whenAnswered));
+    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+        buffer(new PendingCall(key, null, callback));
     }
 
     @Override
     public void set(
-            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        buffer(new PendingCall(key, value, whenAnswered));
+            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+        buffer(new PendingCall(key, value, callback));
     }
 
     private void buffer(PendingCall call) {
-        gathered.add(call);
-        if (gathered.size() == window) {
+        buffered.add(call);
+        if (buffered.size() == window) {
             flush();
         }
     }
@@ -60,7 +60,7 @@ final class BatchCalls implements Calls {
     @Override
     public void flush() {
         List<@Nullable Object> answers = view.batch(calls -> {
-            for (PendingCall call : gathered) {
+            for (PendingCall call : buffered) {
                 String value = call.value();
                 if (value == null) {
                     calls.get(call.key());
@@ -72,11 +72,11 @@ final class BatchCalls implements Calls {
         for (int i = 0; i < answers.size(); i++) {
             @Nullable Object answer = answers.get(i);
             if (answer instanceof Throwable failure) {
-                gathered.get(i).whenAnswered().accept(null, failure);
+                buffered.get(i).callback().accept(null, failure);
             } else {
-                gathered.get(i).whenAnswered().accept((String) answer, null);
+                buffered.get(i).callback().accept((String) answer, null);
             }
         }
-        gathered.clear();
+        buffered.clear();
     }
 }

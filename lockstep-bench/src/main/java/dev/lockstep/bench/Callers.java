@@ -7,7 +7,7 @@ import org.HdrHistogram.Histogram;
 /** Threads that make one call after another for a given time. */
 final class Callers {
 
-    private static final long LONGEST = TimeUnit.MINUTES.toNanos(1);
+    private static final long MAX_LATENCY_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private Callers() {}
 
@@ -17,26 +17,27 @@ final class Callers {
     }
 
     /**
-     * @param nanos from the start of the first thread to the end of the last
-     * @param median the median duration of a call, in nanoseconds
+     * @param elapsedNanos from the start of the first thread to the end of the last
+     * @param medianNanos the median duration of a call, in nanoseconds
      */
-    record Result(long count, long nanos, long median) {}
+    record Result(long count, long elapsedNanos, long medianNanos) {}
 
     /** @throws IllegalStateException if any call failed: then there is nothing to compare */
-    static Result call(int threads, int millis, Call call) throws InterruptedException {
-        Histogram times = new ConcurrentHistogram(LONGEST, 3);
-        long start = System.nanoTime();
-        long end = start + TimeUnit.MILLISECONDS.toNanos(millis);
+    static Result measure(int threads, int millis, Call call) throws InterruptedException {
+        Histogram latencies = new ConcurrentHistogram(MAX_LATENCY_NANOS, 3);
+        long startNanos = System.nanoTime();
+        long endNanos = startNanos + TimeUnit.MILLISECONDS.toNanos(millis);
         Workers callers = new Workers(threads, number -> {
-            long before = System.nanoTime();
-            while (before - end < 0) {
+            long beforeNanos = System.nanoTime();
+            while (beforeNanos - endNanos < 0) {
                 call.make();
-                long after = System.nanoTime();
-                times.recordValue(Math.min(after - before, LONGEST));
-                before = after;
+                long afterNanos = System.nanoTime();
+                latencies.recordValue(Math.min(afterNanos - beforeNanos, MAX_LATENCY_NANOS));
+                beforeNanos = afterNanos;
             }
         });
         callers.join("A call failed");
-        return new Result(times.getTotalCount(), System.nanoTime() - start, times.getValueAtPercentile(50));
+        return new Result(
+                latencies.getTotalCount(), System.nanoTime() - startNanos, latencies.getValueAtPercentile(50));
     }
 }

@@ -10,8 +10,8 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One calling thread: GET and SET on random keys, or MGET, every reply checked. It makes at least one call, since on a busy machine a
- * short round may be over before the thread runs.
+ * One load-generating thread of a benchmark. It sends GET and SET on random keys, or MGET, and checks every reply. It makes at least one
+ * call, since on a busy machine a short round may be over before the thread runs.
  */
 final class CallingThread implements Runnable {
 
@@ -19,7 +19,7 @@ final class CallingThread implements Runnable {
     private final LoadShape shape;
     private final BooleanSupplier running;
     private final AtomicReference<@Nullable Throwable> failure;
-    private final AtomicLong answered = new AtomicLong(); // written by one thread at a time
+    private final AtomicLong completedCalls = new AtomicLong(); // written by one thread at a time
 
     CallingThread(
             Contender contender,
@@ -33,19 +33,19 @@ final class CallingThread implements Runnable {
     }
 
     /** How many calls got the right reply; exact once the thread has ended. */
-    long answered() {
-        return answered.get();
+    long completedCalls() {
+        return completedCalls.get();
     }
 
     @Override
     public void run() {
         try (Calls calls = contender.calls().apply(shape.window())) {
             if (shape.keys() > 1) {
-                readMany(calls);
+                runMget(calls);
             } else if (shape.window() == 1) {
-                block(calls);
+                runBlocking(calls);
             } else {
-                pipeline(calls);
+                runPipelined(calls);
             }
         } catch (RuntimeException e) {
             failure.compareAndSet(null, e);
@@ -56,49 +56,49 @@ final class CallingThread implements Runnable {
         return count % shape.writeEvery() == shape.writeEvery() - 1;
     }
 
-    private void block(Calls calls) {
+    private void runBlocking(Calls calls) {
         var random = ThreadLocalRandom.current();
         long count = 0;
         do {
-            call(calls, Keys.any(random), isWrite(count));
+            call(calls, Keys.randomKey(random), isWrite(count));
             count++;
         } while (running.getAsBoolean());
-        answered.set(count);
+        completedCalls.set(count);
     }
 
     /** Makes one blocking SET or GET, and throws if the reply is wrong. */
     static void call(Calls calls, String key, boolean set) {
         String reply = set ? calls.set(key, Keys.VALUE) : calls.get(key);
         if (!(set ? "OK" : Keys.VALUE).equals(reply)) {
-            throw wrong(set ? "SET" : "GET", reply);
+            throw unexpectedReply(set ? "SET" : "GET", reply);
         }
     }
 
-    private void readMany(Calls calls) {
+    private void runMget(Calls calls) {
         var random = ThreadLocalRandom.current();
         long count = 0;
         do {
-            String[] names = Keys.some(shape.keys(), random);
+            String[] names = Keys.randomKeys(shape.keys(), random);
             List<@Nullable String> replies = calls.mget(names);
             if (replies.size() != names.length || !replies.stream().allMatch(Keys.VALUE::equals)) {
-                throw wrong("MGET", replies.toString());
+                throw unexpectedReply("MGET", replies.toString());
             }
             count++;
         } while (running.getAsBoolean());
-        answered.set(count);
+        completedCalls.set(count);
     }
 
-    private void pipeline(Calls calls) {
+    private void runPipelined(Calls calls) {
         var random = ThreadLocalRandom.current();
         var inFlight = new Semaphore(shape.window());
         BiConsumer<@Nullable String, @Nullable Throwable> onGet =
-                (reply, error) -> finish(inFlight, error, reply, false);
+                (reply, error) -> onReply(inFlight, error, reply, false);
         BiConsumer<@Nullable String, @Nullable Throwable> onSet =
-                (reply, error) -> finish(inFlight, error, reply, true);
+                (reply, error) -> onReply(inFlight, error, reply, true);
         long count = 0;
         do {
             inFlight.acquireUninterruptibly();
-            String key = Keys.any(random);
+            String key = Keys.randomKey(random);
             if (!isWrite(count++)) {
                 calls.get(key, onGet);
             } else {
@@ -109,18 +109,18 @@ final class CallingThread implements Runnable {
         inFlight.acquireUninterruptibly(shape.window());
     }
 
-    private void finish(Semaphore inFlight, @Nullable Throwable error, @Nullable String reply, boolean set) {
+    private void onReply(Semaphore inFlight, @Nullable Throwable error, @Nullable String reply, boolean set) {
         if (error != null) {
             failure.compareAndSet(null, error);
         } else if (set ? !"OK".equals(reply) : !Keys.VALUE.equals(reply)) {
-            failure.compareAndSet(null, wrong(set ? "SET" : "GET", reply));
+            failure.compareAndSet(null, unexpectedReply(set ? "SET" : "GET", reply));
         } else {
-            answered.incrementAndGet();
+            completedCalls.incrementAndGet();
         }
         inFlight.release();
     }
 
-    private static IllegalStateException wrong(String command, @Nullable String reply) {
+    private static IllegalStateException unexpectedReply(String command, @Nullable String reply) {
         return new IllegalStateException(command + " answered '" + reply + "', which was never written");
     }
 }

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** The calls that one thread of a load makes on one client. Only that thread uses them. */
+/** A common interface over the benchmarked Redis clients, as used by one load-generating thread. */
 interface Calls extends AutoCloseable {
 
     /** Blocks for the reply. */
@@ -18,11 +18,11 @@ interface Calls extends AutoCloseable {
     /** Blocks for the values, in the order of the keys. */
     List<@Nullable String> mget(String... keys);
 
-    /** Returns at once. A client that sends batches blocks for its replies when the window is full. */
-    void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered);
+    /** Returns at once, except that a batching client blocks for its replies when its batch is full. */
+    void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback);
 
     /** As {@link #get(String, BiConsumer)}. */
-    void set(String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered);
+    void set(String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback);
 
     /** Sends the calls that are still buffered. */
     default void flush() {}

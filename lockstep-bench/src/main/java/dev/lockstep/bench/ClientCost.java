@@ -24,7 +24,7 @@ public final class ClientCost {
             new Options.Spec("--idle", "seconds that the processes idle before the count", 240, 0),
             new Options.Spec("--count", "seconds to count their processor time", 60, 1));
 
-    private static final long BETWEEN_READS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final long READ_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private ClientCost() {}
 
@@ -37,63 +37,65 @@ public final class ClientCost {
         try (LocalDeployment sentinel = new Servers(0, 2).start();
                 LocalDeployment cluster = new Servers(3, 1).start()) {
             out.println(sentinel.serverVersion() + ".\n\n| | Lockstep | Lettuce | Ratio |\n|---|---|---|---|");
-            reads(sentinel, options.number("--reads"), options.number("--rounds"), out);
-            idle(List.of(sentinel, cluster), options.number("--idle"), options.number("--count"), out);
+            measureReads(sentinel, options.number("--reads"), options.number("--rounds"), out);
+            idleSeconds(List.of(sentinel, cluster), options.number("--idle"), options.number("--count"), out);
         }
     }
 
     /** For each read: the INFO commands, and the microseconds in GET and INFO. */
     private record Cost(double infos, double micros) {}
 
-    private static void reads(LocalDeployment redis, int reads, int rounds, PrintStream out) {
+    private static void measureReads(LocalDeployment redis, int reads, int rounds, PrintStream out) {
         LocalServer primary = redis.primary();
         primary.command("SET", "key", "x".repeat(100));
         RedisClient client = RedisClient.create(redis.uri());
-        Cost[] ours = new Cost[rounds];
-        Cost[] theirs = new Cost[rounds];
+        Cost[] lockstepCosts = new Cost[rounds];
+        Cost[] lettuceCosts = new Cost[rounds];
         try (var lettuce = client.connect()) {
             for (int round = 0; round < rounds; round++) {
-                theirs[round] = measure(primary, reads, () -> lettuce.sync().get("key"));
+                lettuceCosts[round] =
+                        measure(primary, reads, () -> lettuce.sync().get("key"));
                 // Open only for its own turn, since its polls would count for Lettuce too.
                 try (Lockstep lockstep = Servers.connect(redis)) {
                     lockstep.primary().sync().get("key");
-                    ours[round] = measure(
+                    lockstepCosts[round] = measure(
                             primary, reads, () -> lockstep.primary().sync().get("key"));
                 }
             }
         } finally {
             client.shutdown();
         }
-        double infos = Ratios.median(Arrays.stream(ours).map(Cost::infos));
-        double ofSentinels = Ratios.median(Arrays.stream(theirs).map(Cost::infos));
-        out.printf(Locale.ROOT, "| `INFO` for each read | %.3f | %.3f | |%n", infos, ofSentinels);
+        double infos = Ratios.median(Arrays.stream(lockstepCosts).map(Cost::infos));
+        double baselineInfos = Ratios.median(Arrays.stream(lettuceCosts).map(Cost::infos));
+        out.printf(Locale.ROOT, "| `INFO` for each read | %.3f | %.3f | |%n", infos, baselineInfos);
         row(
                 out,
                 "Microseconds of the server in commands, for each read",
-                Ratios.median(Arrays.stream(ours).map(Cost::micros)),
-                Ratios.median(Arrays.stream(theirs).map(Cost::micros)));
+                Ratios.median(Arrays.stream(lockstepCosts).map(Cost::micros)),
+                Ratios.median(Arrays.stream(lettuceCosts).map(Cost::micros)));
     }
 
     private static Cost measure(LocalServer primary, int reads, Runnable read) {
         primary.command("CONFIG", "RESETSTAT");
-        long next = System.nanoTime();
+        long nextReadNanos = System.nanoTime();
         for (int i = 0; i < reads; i++) {
             read.run();
-            next += BETWEEN_READS;
-            LockSupport.parkNanos(next - System.nanoTime());
+            nextReadNanos += READ_INTERVAL_NANOS;
+            LockSupport.parkNanos(nextReadNanos - System.nanoTime());
         }
         InfoText stats = new InfoText(String.valueOf(primary.command("INFO", "commandstats")));
         return new Cost(stat(stats, "info", 1) / reads, (stat(stats, "get", 3) + stat(stats, "info", 3)) / reads);
     }
 
-    /** A part of a line such as {@code cmdstat_get:calls=12,usec=345}. */
+    /** Parses a line such as {@code cmdstat_get:calls=12,usec=345}: part 1 is the calls, and part 3 the microseconds. */
     private static double stat(InfoText stats, String command, int part) {
         String line = stats.field("cmdstat_" + command);
         return line == null ? 0 : Double.parseDouble(line.split("[=,]", -1)[part]);
     }
 
     /** All processes idle at the same time, each in a JVM with its default settings. */
-    private static void idle(List<LocalDeployment> deployments, int idle, int count, PrintStream out)
+    private static void idleSeconds(
+            List<LocalDeployment> deployments, int idleSeconds, int measureSeconds, PrintStream out)
             throws IOException, InterruptedException {
         List<Process> processes = new ArrayList<>();
         try {
@@ -106,17 +108,17 @@ public final class ClientCost {
                     throw new IllegalStateException("A client could not connect");
                 }
             }
-            TimeUnit.SECONDS.sleep(idle);
-            double[] before = used(processes);
-            TimeUnit.SECONDS.sleep(count);
-            double[] after = used(processes);
+            TimeUnit.SECONDS.sleep(idleSeconds);
+            double[] before = cpuSeconds(processes);
+            TimeUnit.SECONDS.sleep(measureSeconds);
+            double[] after = cpuSeconds(processes);
             for (int i = 0; i < processes.size(); i += 2) {
                 String kind = deployments.get(i / 2).sentinels().isEmpty() ? "cluster of 6 nodes" : "Sentinel";
                 row(
                         out,
                         "Milliseconds of processor time a second while idle, " + kind,
-                        1e3 * (after[i] - before[i]) / count,
-                        1e3 * (after[i + 1] - before[i + 1]) / count);
+                        1e3 * (after[i] - before[i]) / measureSeconds,
+                        1e3 * (after[i + 1] - before[i + 1]) / measureSeconds);
             }
         } finally {
             processes.forEach(Process::destroyForcibly);
@@ -131,13 +133,13 @@ public final class ClientCost {
                 .start();
     }
 
-    private static double[] used(List<Process> processes) {
+    private static double[] cpuSeconds(List<Process> processes) {
         return processes.stream()
                 .mapToDouble(process -> Servers.cpuSeconds(process.pid()))
                 .toArray();
     }
 
-    private static void row(PrintStream out, String what, double lockstep, double lettuce) {
-        out.printf(Locale.ROOT, "| %s | %.1f | %.1f | %.2f |%n", what, lockstep, lettuce, lockstep / lettuce);
+    private static void row(PrintStream out, String label, double lockstep, double lettuce) {
+        out.printf(Locale.ROOT, "| %s | %.1f | %.1f | %.2f |%n", label, lockstep, lettuce, lockstep / lettuce);
     }
 }

@@ -3,9 +3,9 @@ package dev.lockstep.bench;
 import java.util.function.IntFunction;
 
 /**
- * A client under test.
+ * A Redis client under benchmark.
  *
- * @param name its name in the tables
- * @param calls opens the calls of one thread; the argument is the most calls in flight
+ * @param name its name in the result tables
+ * @param calls creates the client adapter for one thread; the argument is the maximum number of calls in flight
  */
 record Contender(String name, IntFunction<Calls> calls) {}

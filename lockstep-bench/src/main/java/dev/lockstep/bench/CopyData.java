@@ -15,9 +15,9 @@ enum CopyData {
     MIXED(3, "hashes, lists, sets and sorted sets of 10 elements"),
     TOGETHER(4, "keys: three quarters incompressible strings, one quarter small collections");
 
-    private static final int VALUE = 100;
+    private static final int VALUE_BYTES = 100;
     private static final int ELEMENTS = 10;
-    private static final int AT_ONCE = 2_000;
+    private static final int PIPELINE_SIZE = 2_000;
 
     private final int number;
     private final String text;
@@ -46,7 +46,7 @@ enum CopyData {
         Pipeline pipeline = into.pipelined();
         for (int i = 0; i < keys; i++) {
             add(pipeline, i, random);
-            if (i % AT_ONCE == 0) {
+            if (i % PIPELINE_SIZE == 0) {
                 pipeline.sync();
             }
         }
@@ -55,7 +55,7 @@ enum CopyData {
 
     private void add(Pipeline to, int i, SplittableRandom random) {
         if (this != MIXED) {
-            to.set(bytes("key:" + i), this == COMPRESSIBLE ? repeated(i) : anyBytes(random));
+            to.set(bytes("key:" + i), this == COMPRESSIBLE ? compressibleValue(i) : randomBytes(random));
             return;
         }
         switch (i % 4) {
@@ -70,16 +70,16 @@ enum CopyData {
         return text.getBytes(StandardCharsets.US_ASCII);
     }
 
-    private static byte[] repeated(int i) {
-        byte[] value = new byte[VALUE];
+    private static byte[] compressibleValue(int i) {
+        byte[] value = new byte[VALUE_BYTES];
         Arrays.fill(value, (byte) 'v');
         byte[] number = bytes(Integer.toString(i));
         System.arraycopy(number, 0, value, 0, number.length);
         return value;
     }
 
-    private static byte[] anyBytes(SplittableRandom random) {
-        byte[] value = new byte[VALUE];
+    private static byte[] randomBytes(SplittableRandom random) {
+        byte[] value = new byte[VALUE_BYTES];
         random.nextBytes(value);
         return value;
     }

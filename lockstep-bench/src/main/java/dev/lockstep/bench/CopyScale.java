@@ -17,9 +17,7 @@ import java.util.Map;
 import redis.clients.jedis.Jedis;
 
 /**
- * Measures what {@code lockstep sync} costs for a write, and how that grows with the shards and the keys.
- *
- * <p>Prints a Markdown table for each part; the contenders take {@link Turns}.
+ * Benchmarks the cost per write of {@code lockstep sync}, and how it scales with shards and keys. Prints a Markdown table for each part.
  */
 public final class CopyScale {
 
@@ -37,7 +35,7 @@ public final class CopyScale {
 
     private final Options options;
     private final Results results;
-    private final String heap;
+    private final String heapOption;
 
     /** A live copy with its servers and its writer. */
     private final class Copy implements AutoCloseable {
@@ -48,30 +46,33 @@ public final class CopyScale {
         private final List<AutoCloseable> opened = new ArrayList<>();
 
         /** A side with one shard is a single server. */
-        Copy(int from, int to, int pipeline, String java) throws IOException, InterruptedException {
+        Copy(int sourceShards, int targetShards, int pipeline, String jvmOptions)
+                throws IOException, InterruptedException {
             try {
-                source = opened(servers(from));
-                target = opened(servers(to));
-                sync = opened(SyncProcess.live(source, target, heap + java));
-                load = opened(new SetLoad(source, target, sized(KEYS), VALUE_BYTES, pipeline));
+                source = register(startServers(sourceShards));
+                target = register(startServers(targetShards));
+                sync = register(SyncProcess.startAndAwaitLive(source, target, heapOption + jvmOptions));
+                load = register(new SetLoad(source, target, scaled(KEYS), VALUE_BYTES, pipeline));
             } catch (IOException | InterruptedException | RuntimeException e) {
                 close();
                 throw e;
             }
         }
 
-        private <T extends AutoCloseable> T opened(T resource) {
+        private <T extends AutoCloseable> T register(T resource) {
             opened.add(0, resource);
             return resource;
         }
 
         /** The microseconds of processor time that the copier and the target have spent on each write. */
         double[] write(int writes, int perSecond) throws IOException, InterruptedException {
-            double copier = sync.cpuSeconds();
-            double servers = targetSeconds();
+            double copierCpuSeconds = sync.cpuSeconds();
+            double targetCpuSeconds = targetSeconds();
             load.write(writes, perSecond);
             load.awaitCopied(sync);
-            return new double[] {(sync.cpuSeconds() - copier) * 1e6 / writes, (targetSeconds() - servers) * 1e6 / writes
+            return new double[] {
+                (sync.cpuSeconds() - copierCpuSeconds) * 1e6 / writes,
+                (targetSeconds() - targetCpuSeconds) * 1e6 / writes
             };
         }
 
@@ -101,8 +102,8 @@ public final class CopyScale {
 
     private CopyScale(Options options, PrintStream out) {
         this.options = options;
-        this.heap = "-Xmx" + options.number("--heap") + "m";
-        try (LocalDeployment any = servers(1)) {
+        this.heapOption = "-Xmx" + options.number("--heap") + "m";
+        try (LocalDeployment any = startServers(1)) {
             this.results = new Results(
                     "sync-scale",
                     "The copying process has a heap of " + options.number("--heap") + " MB; " + any.serverVersion(),
@@ -123,11 +124,11 @@ public final class CopyScale {
         for (int part = 1; part <= 5; part++) {
             if (only == 0 || only == part) {
                 switch (part) {
-                    case 1 -> scale.oneWrite();
-                    case 2 -> scale.moreShards();
-                    case 3 -> scale.threads();
-                    case 4 -> scale.moreKeys();
-                    default -> scale.stalledTarget();
+                    case 1 -> scale.measureCostPerWrite();
+                    case 2 -> scale.measureShardScaling();
+                    case 3 -> scale.measureThreadShares();
+                    case 4 -> scale.measureKeyScaling();
+                    default -> scale.measureStalledTarget();
                 }
             }
         }
@@ -136,9 +137,9 @@ public final class CopyScale {
     }
 
     /** The output buffer of a source must hold a round that is written faster than it is copied. */
-    private static LocalDeployment servers(int shards) {
-        // Nodes get to know each other sooner with a short timeout. Afterwards it would only make them talk, and fail
-        // under load.
+    private static LocalDeployment startServers(int shards) {
+        // A short node timeout forms the cluster sooner. Afterwards it would only add gossip, and cause failures under
+        // load.
         LocalRedis plan = shards == 1
                 ? LocalRedis.standalone()
                 : LocalRedis.cluster().shards(shards).replicas(0).nodeTimeout(Duration.ofMillis(1_000 + 100L * shards));
@@ -150,17 +151,17 @@ public final class CopyScale {
         return servers;
     }
 
-    private int sized(int usual) {
-        return (int) Math.max(2, (long) usual * options.number("--percent") / 100);
+    private int scaled(int defaultValue) {
+        return (int) Math.max(2, (long) defaultValue * options.number("--percent") / 100);
     }
 
-    private static String text(String format, Object... values) {
+    private static String format(String format, Object... values) {
         return String.format(Locale.ROOT, format, values);
     }
 
     /** Both figures of a round come from the same writes. */
-    private void oneWrite() throws IOException, InterruptedException {
-        int writes = sized(2_000_000);
+    private void measureCostPerWrite() throws IOException, InterruptedException {
+        int writes = scaled(2_000_000);
         List<double[]> copier = new ArrayList<>();
         List<double[]> target = new ArrayList<>();
         try (Copy copy = new Copy(1, 1, 64, "")) {
@@ -175,37 +176,37 @@ public final class CopyScale {
         rounds.put("Lockstep", copier);
         rounds.put("The target", target);
         results.add(new ResultTable(
-                text("%,d SETs of %d bytes", writes, VALUE_BYTES),
+                format("%,d SETs of %d bytes", writes, VALUE_BYTES),
                 List.of(new Column("CPU for a write, µs", 2, true)),
                 rounds));
     }
 
-    private void moreShards() throws IOException, InterruptedException {
-        try (Copy many = new Copy(sized(24), sized(6), PIPELINE, "");
-                Copy few = new Copy(sized(3), sized(3), PIPELINE, "")) {
+    private void measureShardScaling() throws IOException, InterruptedException {
+        try (Copy many = new Copy(scaled(24), scaled(6), PIPELINE, "");
+                Copy few = new Copy(scaled(3), scaled(3), PIPELINE, "")) {
             warmUp(many);
             warmUp(few);
             results.compare(
-                    text("%,d SETs/s in pipelines of %d", RATE, PIPELINE),
+                    format("%,d SETs/s in pipelines of %d", RATE, PIPELINE),
                     List.of(new Column("copier's CPU for a write, µs", 2, true), new Column("target's, µs", 2, false)),
                     List.of(many, few),
                     Copy::toString,
-                    copy -> copy.write(sized(4 * RATE), RATE));
+                    copy -> copy.write(scaled(4 * RATE), RATE));
         }
     }
 
     /** Until the JVM has compiled what runs for each write and for each batch. */
     private void warmUp(Copy copy) throws IOException, InterruptedException {
-        copy.write(sized(20 * RATE), RATE);
+        copy.write(scaled(20 * RATE), RATE);
     }
 
-    private void threads() throws IOException, InterruptedException {
+    private void measureThreadShares() throws IOException, InterruptedException {
         List<double[]> rounds = new ArrayList<>();
-        try (Copy copy = new Copy(sized(12), sized(3), PIPELINE, " -XX:ActiveProcessorCount=8")) {
+        try (Copy copy = new Copy(scaled(12), scaled(3), PIPELINE, " -XX:ActiveProcessorCount=8")) {
             warmUp(copy);
             for (int round = 0; round < options.number("--rounds"); round++) {
                 Map<String, Double> before = copy.sync.threadSeconds();
-                copy.write(sized(4 * RATE), RATE);
+                copy.write(scaled(4 * RATE), RATE);
                 Map<String, Double> spent = new HashMap<>(copy.sync.threadSeconds());
                 spent.replaceAll((thread, seconds) -> seconds - before.getOrDefault(thread, 0.0));
                 rounds.add(new double[] {
@@ -216,7 +217,7 @@ public final class CopyScale {
                 });
             }
             results.add(new ResultTable(
-                    text("%,d SETs/s; the JVM assumes 8 processors", RATE),
+                    format("%,d SETs/s; the JVM assumes 8 processors", RATE),
                     List.of(
                             new Column("busiest thread, % of the copier's CPU", 0, false),
                             new Column("busiest of a shard, %", 0, false),
@@ -237,13 +238,13 @@ public final class CopyScale {
                 / all;
     }
 
-    private void moreKeys() throws IOException, InterruptedException {
-        record Way(CopyMethod method, LocalServer source, int keys) {}
-        int keys = sized(500_000);
+    private void measureKeyScaling() throws IOException, InterruptedException {
+        record Scenario(CopyMethod method, LocalServer source, int keys) {}
+        int keys = scaled(500_000);
         CopyMethod lockstep = new LockstepCopy(options.number("--heap"));
-        try (LocalDeployment large = servers(1);
-                LocalDeployment small = servers(1);
-                LocalDeployment target = servers(1)) {
+        try (LocalDeployment large = startServers(1);
+                LocalDeployment small = startServers(1);
+                LocalDeployment target = startServers(1)) {
             try (Jedis many = Servers.jedis(large.primary());
                     Jedis few = Servers.jedis(small.primary())) {
                 CopyData.INCOMPRESSIBLE.fill(many, 10 * keys);
@@ -256,43 +257,47 @@ public final class CopyScale {
                             new Column("copier's CPU, s", 2, false),
                             new Column("copier's peak memory, MB", 0, false)),
                     List.of(
-                            new Way(lockstep, large.primary(), 10 * keys),
-                            new Way(lockstep, small.primary(), keys),
-                            new Way(new NativeCopy("REPLICAOF", "disabled"), large.primary(), 10 * keys)),
-                    way -> text("%s, %,d keys", way.method().name(), way.keys()),
-                    way -> {
-                        CopyMethod.Cost cost = FullCopy.copy(way.method(), way.keys(), way.source(), target.primary());
+                            new Scenario(lockstep, large.primary(), 10 * keys),
+                            new Scenario(lockstep, small.primary(), keys),
+                            new Scenario(new NativeCopy("REPLICAOF", "disabled"), large.primary(), 10 * keys)),
+                    scenario -> format("%s, %,d keys", scenario.method().name(), scenario.keys()),
+                    scenario -> {
+                        CopyMethod.Cost cost =
+                                FullCopy.copy(scenario.method(), scenario.keys(), scenario.source(), target.primary());
                         return new double[] {cost.seconds(), cost.cpuSeconds(), cost.peakMegabytes()};
                     });
         }
     }
 
     /** One round, which fails if the copy does not go on. */
-    private void stalledTarget() throws IOException, InterruptedException {
+    private void measureStalledTarget() throws IOException, InterruptedException {
         Map<String, List<double[]>> rounds = new LinkedHashMap<>();
-        for (int shards : List.of(sized(100), sized(20))) {
-            try (Copy copy = new Copy(shards, sized(3), PIPELINE, "");
+        for (int shards : List.of(scaled(100), scaled(20))) {
+            try (Copy copy = new Copy(shards, scaled(3), PIPELINE, "");
                     SetLoad large = new SetLoad(copy.source, copy.target, 20 * shards, 10_000, 10)) {
                 List<LocalServer> targets = copy.target.primaries();
                 targets.forEach(node -> node.command("CLIENT", "PAUSE", "600000", "WRITE"));
-                copy.load.write((long) shards * sized(5_000), 0);
-                large.write((long) shards * sized(2_000), 0);
-                Thread.sleep(sized(5_000));
+                copy.load.write((long) shards * scaled(5_000), 0);
+                large.write((long) shards * scaled(2_000), 0);
+                Thread.sleep(scaled(5_000));
                 targets.forEach(node -> node.command("CLIENT", "UNPAUSE"));
-                long since = System.nanoTime();
+                long startNanos = System.nanoTime();
                 large.awaitCopied(copy.sync);
                 copy.load.awaitCopied(copy.sync);
-                double seconds = (System.nanoTime() - since) / 1e9;
+                double seconds = (System.nanoTime() - startNanos) / 1e9;
                 copy.sync.awaitLive(shards);
-                double again = copy.source.primaries().stream()
+                double extraFullCopies = copy.source.primaries().stream()
                                 .mapToLong(CopyScale::fullCopies)
                                 .sum()
                         - shards;
-                rounds.put(copy.toString(), List.of(new double[] {copy.sync.peakMegabytes(), seconds, again}));
+                rounds.put(
+                        copy.toString(), List.of(new double[] {copy.sync.peakMegabytes(), seconds, extraFullCopies}));
             }
         }
         results.add(new ResultTable(
-                text("%,d SETs of %d bytes and %,d of 10 KB for each shard", sized(5_000), VALUE_BYTES, sized(2_000)),
+                format(
+                        "%,d SETs of %d bytes and %,d of 10 KB for each shard",
+                        scaled(5_000), VALUE_BYTES, scaled(2_000)),
                 List.of(
                         new Column("copier's peak memory, MB", 0, true),
                         new Column("seconds to catch up", 1, false),

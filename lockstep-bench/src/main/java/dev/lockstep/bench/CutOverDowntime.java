@@ -22,7 +22,10 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
-/** Measures how long an application is down in the cut-over of a source that cannot pause writes. Prints a Markdown table. */
+/**
+ * Benchmarks an application's downtime in a cut-over (the switch from a migration's source to its target) when the source cannot pause
+ * writes. Prints a Markdown table.
+ */
 public final class CutOverDowntime {
 
     private static final List<Options.Spec> OPTIONS = List.of(
@@ -34,7 +37,7 @@ public final class CutOverDowntime {
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 
     private static final int KEYS_OF_EACH_TYPE = 500;
-    private static final Duration LIVE_WITHIN = Duration.ofHours(1);
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofHours(1);
 
     private final LocalDeployment source;
     private final LocalDeployment target;
@@ -86,34 +89,34 @@ public final class CutOverDowntime {
         return server;
     }
 
-    private String row(int keys, boolean byOrder, int rounds) throws InterruptedException, IOException {
+    private String row(int keys, boolean byRequest, int rounds) throws InterruptedException, IOException {
         List<Double> seconds = new ArrayList<>();
         for (int round = 0; round < rounds; round++) {
-            seconds.add(downtimeSeconds(byOrder));
+            seconds.add(downtimeSeconds(byRequest));
         }
         return String.format(
                 Locale.ROOT,
                 "| %,d | %s | %d | **%,.2f** | %,.2f |",
                 keys,
-                byOrder ? "`lockstep cut-over`" : "Restart with `--cut-over --writes-stopped`",
+                byRequest ? "`lockstep cut-over`" : "Restart with `--cut-over --writes-stopped`",
                 rounds,
                 Ratios.median(seconds.stream()),
                 Collections.max(seconds));
     }
 
     /** Copies everything to the emptied target, and cuts over. */
-    private double downtimeSeconds(boolean byOrder) throws InterruptedException, IOException {
+    private double downtimeSeconds(boolean byRequest) throws InterruptedException, IOException {
         target.primary().command("FLUSHALL", "ASYNC");
         Path spool = Files.createTempDirectory("lockstep-bench");
         SyncSettings settings = Sync.from(from).to(to).spool(spool);
         try (Application application = new Application()) {
-            return byOrder ? byOrder(settings, application) : byRestart(settings, application);
+            return byRequest ? cutOverByRequest(settings, application) : cutOverByRestart(settings, application);
         } finally {
-            Servers.remove(spool);
+            Servers.deleteRecursively(spool);
         }
     }
 
-    private double byOrder(SyncSettings settings, Application application) throws InterruptedException {
+    private double cutOverByRequest(SyncSettings settings, Application application) throws InterruptedException {
         try (Sync sync = settings.start()) {
             awaitLive(sync);
             sync.acceptOrders(Verify.between(from, to), CutOverListener.NONE);
@@ -123,42 +126,42 @@ public final class CutOverDowntime {
                     application.close();
                 }
             };
-            return downtime(
+            return verifyAndGetDowntimeSeconds(
                     CutOverOrder.to(to).pause(false).listener(operator).give().cutOver(), application);
         }
     }
 
-    private double byRestart(SyncSettings settings, Application application) throws InterruptedException {
+    private double cutOverByRestart(SyncSettings settings, Application application) throws InterruptedException {
         try (Sync sync = settings.start()) {
             awaitLive(sync);
         }
         application.close();
         try (Sync sync = settings.writesStopped(true).start()) {
-            return downtime(
+            return verifyAndGetDowntimeSeconds(
                     sync.cutOver(Duration.ZERO, Verify.between(from, to).liveProof(result -> {}), line -> {}),
                     application);
         }
     }
 
     private static void awaitLive(Sync sync) throws InterruptedException {
-        if (!sync.awaitInStep(LIVE_WITHIN)) {
+        if (!sync.awaitInStep(CATCH_UP_TIMEOUT)) {
             throw new IllegalStateException("The copy did not become live: " + sync.progress());
         }
     }
 
-    private double downtime(CutOver end, Application application) {
-        double seconds = (System.nanoTime() - application.lastWriteAt) / 1e9;
-        Object lastWrite = source.primary().command("GET", MixedWrites.MARK);
-        if (!end.done() || !Objects.equals(lastWrite, target.primary().command("GET", MixedWrites.MARK))) {
-            throw new IllegalStateException("The target is not equal to the source after the cut-over: " + end);
+    private double verifyAndGetDowntimeSeconds(CutOver result, Application application) {
+        double seconds = (System.nanoTime() - application.lastWriteAtNanos) / 1e9;
+        Object lastWrite = source.primary().command("GET", MixedWrites.MARKER_KEY);
+        if (!result.done() || !Objects.equals(lastWrite, target.primary().command("GET", MixedWrites.MARKER_KEY))) {
+            throw new IllegalStateException("The target is not equal to the source after the cut-over: " + result);
         }
         return seconds;
     }
 
-    /** Writes to the source from nearby, until it is closed. */
+    /** Writes to the source without the simulated latency, until it is closed. */
     private final class Application implements AutoCloseable {
         private volatile boolean stopped;
-        private volatile long lastWriteAt;
+        private volatile long lastWriteAtNanos;
         private final CompletableFuture<Void> done =
                 CompletableFuture.runAsync(this::write, task -> new Thread(task, "bench-writes").start());
 
@@ -166,7 +169,7 @@ public final class CutOverDowntime {
             try (MixedWrites writes = new MixedWrites(source.primary().directPort(), KEYS_OF_EACH_TYPE)) {
                 while (!stopped) {
                     writes.run(options.number("--rate"), Duration.ofMillis(100).toNanos(), () -> {});
-                    lastWriteAt = System.nanoTime();
+                    lastWriteAtNanos = System.nanoTime();
                 }
             } catch (IOException e) {
                 throw new UncheckedIOException(e);

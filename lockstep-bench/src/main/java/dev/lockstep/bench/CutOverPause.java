@@ -20,7 +20,10 @@ import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** Measures how long a cut-over pauses the writes of a source, by both ways to compare. Prints a Markdown table. */
+/**
+ * Benchmarks how long a cut-over (the switch from a migration's source to its target) pauses the source's writes: with the incremental
+ * comparison, and with a full comparison during the pause. Prints a Markdown table.
+ */
 public final class CutOverPause {
 
     private static final List<Options.Spec> OPTIONS = List.of(
@@ -32,7 +35,7 @@ public final class CutOverPause {
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 
     private static final int TYPES_WRITTEN = 6;
-    private static final String FILL =
+    private static final String FILL_SCRIPT =
             "for i = ARGV[1], ARGV[2] do redis.call('SET', 'key:' .. i, string.rep('x', 100)) end";
 
     private final LocalDeployment source;
@@ -70,55 +73,56 @@ public final class CutOverPause {
     static void fill(LocalDeployment source, int keys) {
         source.primary().command("FLUSHALL");
         for (int first = 1; first <= keys; first += 50_000) {
-            source.primary().command("EVAL", FILL, "0", "" + first, "" + Math.min(keys, first + 49_999));
+            source.primary().command("EVAL", FILL_SCRIPT, "0", "" + first, "" + Math.min(keys, first + 49_999));
         }
     }
 
     private String row(int keys) throws InterruptedException, IOException {
-        int written = Math.max(1, options.number("--keys") / 2 / TYPES_WRITTEN);
-        fill(source, keys - written * TYPES_WRITTEN);
-        List<Double> brief = new ArrayList<>();
-        List<Double> whole = new ArrayList<>();
+        int keysPerType = Math.max(1, options.number("--keys") / 2 / TYPES_WRITTEN);
+        fill(source, keys - keysPerType * TYPES_WRITTEN);
+        List<Double> incrementalMillis = new ArrayList<>();
+        List<Double> fullMillis = new ArrayList<>();
         for (int round = 0; round < options.number("--rounds"); round++) {
-            brief.add(pauseMillis(true, written));
+            incrementalMillis.add(pauseMillis(true, keysPerType));
             if (round % options.number("--every") == 0) {
-                whole.add(pauseMillis(false, written));
+                fullMillis.add(pauseMillis(false, keysPerType));
             }
         }
         return String.format(
                 Locale.ROOT,
                 "| %,d | %d | **%,.0f** | %,.0f | %d | %,.0f | %.4f |",
                 keys,
-                brief.size(),
-                Ratios.median(brief.stream()),
-                Collections.max(brief),
-                whole.size(),
-                Ratios.median(whole.stream()),
-                Ratios.median(brief.stream()) / Ratios.median(whole.stream()));
+                incrementalMillis.size(),
+                Ratios.median(incrementalMillis.stream()),
+                Collections.max(incrementalMillis),
+                fullMillis.size(),
+                Ratios.median(fullMillis.stream()),
+                Ratios.median(incrementalMillis.stream()) / Ratios.median(fullMillis.stream()));
     }
 
     /** Copies everything to the emptied target, and cuts over. */
-    private double pauseMillis(boolean brief, int written) throws InterruptedException, IOException {
+    private double pauseMillis(boolean incremental, int keysPerType) throws InterruptedException, IOException {
         target.flushAll();
         Deployment from = Servers.deployment(source).build();
         Deployment to = Servers.deployment(target).build();
         Path spool = Files.createTempDirectory("lockstep-bench");
         AtomicBoolean stopped = new AtomicBoolean();
         CompletableFuture<Void> load = CompletableFuture.runAsync(
-                () -> write(written, stopped), task -> new Thread(task, "bench-writes").start());
+                () -> write(keysPerType, stopped), task -> new Thread(task, "bench-writes").start());
         try (Sync sync = Sync.from(from).to(to).spool(spool).start()) {
             List<VerifyResult> results = new ArrayList<>();
             Proof live = Verify.between(from, to).liveProof(results::add);
-            CutOver end = sync.cutOver(Duration.ofSeconds(10), brief ? live : () -> live.holds(), line -> {});
-            if (!end.done()) {
+            // Wrapped in a lambda, the check compares every key during the pause.
+            CutOver result = sync.cutOver(Duration.ofSeconds(10), incremental ? live : () -> live.holds(), line -> {});
+            if (!result.done()) {
                 throw new IllegalStateException("The cut-over was called off: " + results);
             }
-            return end.paused().toNanos() / 1e6;
+            return result.paused().toNanos() / 1e6;
         } finally {
             stopped.set(true);
             source.primary().command("CLIENT", "UNPAUSE");
             load.join();
-            Servers.remove(spool);
+            Servers.deleteRecursively(spool);
         }
     }
 

@@ -21,21 +21,20 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Measures hits, misses and writes of a cache that is never older than its database, beside plain cache-aside, which promises nothing.
+ * Benchmarks hits, misses and writes of Lockstep's database-consistent caches against plain cache-aside.
  *
- * <p>Prints a Markdown table for each operation and number of callers. The contenders take {@link Turns}. The servers count the
- * requests and statements of a call.
+ * <p>Prints a Markdown table for each operation and number of callers. The servers count the requests and statements per call.
  */
 public final class DatabaseCosts {
 
-    private static final int MANY = 16;
-    private static final int FOLLOWED_HITS = 8;
-    private static final int WRITES_A_SECOND = 100;
+    private static final int MAX_CALLERS = 16;
+    private static final int LOG_FOLLOWER_LOAD_NUMBER = 8;
+    private static final int WRITES_PER_SECOND = 100;
 
     private static final List<Options.Spec> OPTIONS =
             Options.rounds(9, 1_000, 3, new Options.Spec("--load", "only this load, from 1 to 8; 0 for all", 0, 0));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("calls/s", 0, true),
             new ResultTable.Column("p50, µs", 0, true),
             new ResultTable.Column("requests to Redis", 2, false),
@@ -51,7 +50,7 @@ public final class DatabaseCosts {
     private final Products products;
     private final Options options;
     /** The highest id that any cache was asked for. */
-    private final AtomicInteger fresh = new AtomicInteger(Products.ROWS);
+    private final AtomicInteger lastMissId = new AtomicInteger(Products.ROWS);
 
     private DatabaseCosts(LocalServer redis, Products products, Options options) {
         this.redis = redis;
@@ -67,12 +66,12 @@ public final class DatabaseCosts {
         Options options = Options.parse(DatabaseCosts.class, OPTIONS, arguments);
         RedisClient client = RedisClient.create();
         try (LocalDeployment redis = new Servers(0, 0).start();
-                Products products = new Products(MANY);
+                Products products = new Products(MAX_CALLERS);
                 Lockstep lockstep = Lockstep.connect(redis.uri());
                 StatefulRedisConnection<String, String> lettuce = client.connect(RedisURI.create(redis.uri()))) {
             products.run(CachedDatabase.migration(products.pool()));
             try (CachedDatabase database = CachedDatabase.of(lockstep, products.pool())) {
-                Results evidence = new Results(
+                Results results = new Results(
                         "database",
                         "Values of 100 bytes, " + Products.ROWS + " rows; " + redis.serverVersion()
                                 + " and PostgreSQL, one server each",
@@ -88,19 +87,20 @@ public final class DatabaseCosts {
                                 products),
                         ProductCache.cacheAside("Lettuce", lettuce.sync(), lettuce.async(), products));
                 DatabaseCosts costs = new DatabaseCosts(redis.primary(), products, options);
-                costs.compare(caches, evidence);
-                if (costs.isChosen(FOLLOWED_HITS)) { // last, since a follower's requests would count for the others
-                    costs.compareHits(List.of(ProductCache.followed(database, products), caches.get(0)), evidence);
+                costs.compare(caches, results);
+                // last, since the requests of the database log reader would count for the others
+                if (costs.isChosen(LOG_FOLLOWER_LOAD_NUMBER)) {
+                    costs.compareHits(List.of(ProductCache.followed(database, products), caches.get(0)), results);
                 }
-                evidence.write();
-                return evidence;
+                results.write();
+                return results;
             }
         } finally {
             client.shutdown();
         }
     }
 
-    private void compare(List<ProductCache> caches, Results evidence)
+    private void compare(List<ProductCache> caches, Results results)
             throws InterruptedException, IOException, SQLException {
         for (ProductCache cache : caches) {
             for (int id = 0; id < Products.ROWS; id++) {
@@ -109,13 +109,13 @@ public final class DatabaseCosts {
         }
         int load = 0;
         for (Operation operation : Operation.values()) {
-            for (int callers : new int[] {1, MANY}) {
+            for (int callers : new int[] {1, MAX_CALLERS}) {
                 load++;
                 if (isChosen(load)) {
-                    evidence.compare(
+                    results.compare(
                             operation.name().toLowerCase(Locale.ROOT) + ", "
                                     + (callers == 1 ? "1 caller" : callers + " callers"),
-                            FIGURES,
+                            COLUMNS,
                             caches,
                             ProductCache::name,
                             cache -> round(call(operation, cache), callers));
@@ -123,19 +123,19 @@ public final class DatabaseCosts {
             }
         }
         if (isChosen(load + 1)) {
-            evidence.compare(
-                    "one key with " + WRITES_A_SECOND + " writes a second, " + MANY + " readers",
-                    FIGURES,
+            results.compare(
+                    "one key with " + WRITES_PER_SECOND + " writes a second, " + MAX_CALLERS + " readers",
+                    COLUMNS,
                     List.of(caches.get(0), ProductCache.none(products)),
                     ProductCache::name,
-                    this::busyRound);
+                    this::hotKeyRound);
         }
     }
 
-    private void compareHits(List<ProductCache> caches, Results evidence) throws InterruptedException, IOException {
-        evidence.compare(
+    private void compareHits(List<ProductCache> caches, Results results) throws InterruptedException, IOException {
+        results.compare(
                 "hit beside a follower, 1 caller",
-                FIGURES,
+                COLUMNS,
                 caches,
                 ProductCache::name,
                 cache -> round(call(Operation.HIT, cache), 1));
@@ -144,7 +144,7 @@ public final class DatabaseCosts {
     private Callers.Call call(Operation operation, ProductCache cache) {
         return switch (operation) {
             case HIT -> () -> cache.read().get(ThreadLocalRandom.current().nextInt(Products.ROWS));
-            case MISS -> () -> cache.read().get(fresh.incrementAndGet());
+            case MISS -> () -> cache.read().get(lastMissId.incrementAndGet());
             case WRITE -> () -> cache.write().change(ThreadLocalRandom.current().nextInt(Products.ROWS));
         };
     }
@@ -153,7 +153,7 @@ public final class DatabaseCosts {
         return options.number("--load") == 0 || options.number("--load") == load;
     }
 
-    private double[] busyRound(ProductCache cache) throws InterruptedException {
+    private double[] hotKeyRound(ProductCache cache) throws InterruptedException {
         var writer = Executors.newSingleThreadScheduledExecutor();
         try {
             Future<?> writes = writer.scheduleAtFixedRate(
@@ -165,9 +165,9 @@ public final class DatabaseCosts {
                         }
                     },
                     0,
-                    1000 / WRITES_A_SECOND,
+                    1000 / WRITES_PER_SECOND,
                     TimeUnit.MILLISECONDS);
-            double[] figures = round(() -> cache.read().get(0), MANY);
+            double[] figures = round(() -> cache.read().get(0), MAX_CALLERS);
             if (writes.isDone()) {
                 writes.get();
             }
@@ -183,11 +183,11 @@ public final class DatabaseCosts {
     private double[] round(Callers.Call call, int threads) throws InterruptedException {
         double requests = ServerCounters.of(redis).requests();
         double statements = statements();
-        Callers.Result done = Callers.call(threads, options.number("--millis"), call);
-        double count = done.count();
+        Callers.Result result = Callers.measure(threads, options.number("--millis"), call);
+        double count = result.count();
         return new double[] {
-            count * 1e9 / done.nanos(),
-            done.median() / 1e3,
+            count * 1e9 / result.elapsedNanos(),
+            result.medianNanos() / 1e3,
             (ServerCounters.of(redis).requests() - requests) / count,
             (statements() - statements) / count
         };

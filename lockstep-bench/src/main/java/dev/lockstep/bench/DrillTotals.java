@@ -11,7 +11,10 @@ import java.util.stream.Collectors;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Adds up drills of one workload. It reads what each {@code lockstep drill --json} printed, and prints Markdown. */
+/**
+ * Aggregates the results of drills (fault-injection tests) of one workload. Reads the output of {@code lockstep drill --json} from stdin,
+ * and prints Markdown.
+ */
 public final class DrillTotals {
 
     private final List<JsonNode> drills;
@@ -45,24 +48,24 @@ public final class DrillTotals {
                         " `%s` was %s.".formatted(drill.required("command").asString(), verdict(drill))));
         JsonNode first = drills.get(0);
         if (first.has("findings")) {
-            copies();
+            appendCopies();
         } else {
             text.append(" The drills had %s failovers, on %s."
                     .formatted(
                             sum(drills, "failovers"),
                             first.required("servers").get(0).asString()));
             if (first.has("clients")) {
-                clients();
+                appendClients();
             } else {
-                caches();
+                appendCaches();
             }
         }
-        faults();
+        appendFaults();
         return text.toString();
     }
 
-    private void clients() {
-        Map<String, List<JsonNode>> clients = subjects("clients", "violations");
+    private void appendClients() {
+        Map<String, List<JsonNode>> clients = appendViolationTable("clients", "violations");
         row("Calls", clients, "calls");
         row("Calls that failed", clients, "callsFailed");
         row(
@@ -71,8 +74,8 @@ public final class DrillTotals {
                 client -> Math.max(0, client.required("unconfirmed").asLong()));
     }
 
-    private void caches() {
-        Map<String, List<JsonNode>> caches = subjects("caches", "disagreements");
+    private void appendCaches() {
+        Map<String, List<JsonNode>> caches = appendViolationTable("caches", "disagreements");
         row("Reads", caches, "reads");
         row("Reads that a replica of the database answered", caches, "readsFromReplica");
         row("Old values among them that are excused", caches, "oldReadsExcused");
@@ -82,11 +85,11 @@ public final class DrillTotals {
         row(
                 "Hit rate outside faults, % (median)",
                 caches.values().stream().map(DrillTotals::hitRate).toList());
-        lateness(caches);
+        appendRecoveryTimes(caches);
     }
 
     /** Counts how often the writers of Lockstep's caches recovered within 2 s. No verdict checks that. */
-    private void lateness(Map<String, List<JsonNode>> caches) {
+    private void appendRecoveryTimes(Map<String, List<JsonNode>> caches) {
         List<JsonNode> faults = drills.stream()
                 .flatMap(drill -> drill.required("databaseFaults").valueStream())
                 .filter(fault -> fault.required("dueMillis").asLong() >= 0)
@@ -94,12 +97,13 @@ public final class DrillTotals {
         if (faults.isEmpty()) {
             return;
         }
-        Map<String, List<JsonNode>> ours = new LinkedHashMap<>(caches);
-        ours.keySet().retainAll(faults.get(0).required("backMillis").propertyNames());
-        head("Writers after " + faults.size() + " faults of the database", List.copyOf(ours.keySet()));
+        Map<String, List<JsonNode>> lockstepCaches = new LinkedHashMap<>(caches);
+        lockstepCaches.keySet().retainAll(faults.get(0).required("backMillis").propertyNames());
+        appendHeader(
+                "Writers after " + faults.size() + " faults of the database", List.copyOf(lockstepCaches.keySet()));
         row(
                 "Faults after which they missed their 2 s",
-                ours.keySet().stream()
+                lockstepCaches.keySet().stream()
                         .map(cache -> number(faults.stream()
                                 .filter(fault -> recoveryMillis(fault, cache)
                                         > fault.required("dueMillis").asLong())
@@ -107,8 +111,10 @@ public final class DrillTotals {
                         .toList());
         row(
                 "Later than without a cache after a fault that came alone, ms (most)",
-                ours.keySet().stream().map(cache -> latest(faults, cache)).toList());
-        row("Transactions refused after the 2 s", ours, "transactionsRefused");
+                lockstepCaches.keySet().stream()
+                        .map(cache -> maxRecoveryDelay(faults, cache))
+                        .toList());
+        row("Transactions refused after the 2 s", lockstepCaches, "transactionsRefused");
     }
 
     /** {@link Long#MAX_VALUE} if the drill ended first. */
@@ -117,7 +123,7 @@ public final class DrillTotals {
         return recoveryMillis < 0 ? Long.MAX_VALUE : recoveryMillis;
     }
 
-    private static String latest(List<JsonNode> faults, String cache) {
+    private static String maxRecoveryDelay(List<JsonNode> faults, String cache) {
         List<JsonNode> alone = faults.stream()
                 .filter(fault -> fault.required("alone").asBoolean())
                 .toList();
@@ -142,48 +148,49 @@ public final class DrillTotals {
     }
 
     /** Starts a table with a column for each client or cache, and a row for each promise that it may have broken. */
-    private Map<String, List<JsonNode>> subjects(String field, String broken) {
+    private Map<String, List<JsonNode>> appendViolationTable(String field, String violationsField) {
         Map<String, List<JsonNode>> subjects = grouped(field, "name");
-        head("", List.copyOf(subjects.keySet()));
+        appendHeader("", List.copyOf(subjects.keySet()));
         row(
                 "Drills with a broken promise",
                 subjects,
                 subject -> verdict(subject).equals("INVALID") ? 1 : 0);
         List<String> promises = subjects.values().stream()
                 .flatMap(List::stream)
-                .flatMap(subject -> subject.required(broken).propertyNames().stream())
+                .flatMap(subject -> subject.required(violationsField).propertyNames().stream())
                 .distinct()
                 .toList();
         for (String promise : promises) {
             row(
                     capitalised(promise),
                     subjects.values().stream()
-                            .map(results -> violations(results, broken, promise))
+                            .map(results -> violations(results, violationsField, promise))
                             .toList());
         }
         return subjects;
     }
 
-    private static String violations(List<JsonNode> results, String broken, String promise) {
+    private static String violations(List<JsonNode> results, String violationsField, String promise) {
         long count = results.stream()
-                .mapToLong(result -> result.required(broken).path(promise).asLong(0))
+                .mapToLong(
+                        result -> result.required(violationsField).path(promise).asLong(0))
                 .sum();
-        boolean neverJudged = results.stream()
+        boolean neverChecked = results.stream()
                 .allMatch(result -> result.path("judged").isObject()
                         && result.path("judged").path(promise).asLong(0) == 0);
-        return count == 0 && neverJudged ? "not judged" : number(count);
+        return count == 0 && neverChecked ? "not judged" : number(count);
     }
 
-    private void copies() {
+    private void appendCopies() {
         text.append(" The sources took %s writes. The drills killed `sync` %s times, %s of them during a full copy."
                 .formatted(sum(drills, "writes"), sum(drills, "kills"), sum(drills, "killsInFullCopy")));
-        head("The drills looked for", List.of("Examined", "Found"));
+        appendHeader("The drills looked for", List.of("Examined", "Found"));
         grouped("findings", "label")
                 .forEach((check, findings) ->
                         row(capitalised(check), List.of(sum(findings, "judged"), sum(findings, "found"))));
     }
 
-    private void faults() {
+    private void appendFaults() {
         Map<String, List<JsonNode>> faults = new TreeMap<>(grouped("faults", "kind"));
         faults.putAll(grouped("databaseFaults", "kind"));
         faults.putAll(grouped("podFaults", "kind"));
@@ -199,7 +206,7 @@ public final class DrillTotals {
                         each -> each.required(by).asString(), LinkedHashMap::new, Collectors.toList()));
     }
 
-    private void head(String firstTitle, List<String> columns) {
+    private void appendHeader(String firstTitle, List<String> columns) {
         text.append('\n');
         row(firstTitle, columns);
         text.append("\n|").append("---|".repeat(1 + columns.size()));

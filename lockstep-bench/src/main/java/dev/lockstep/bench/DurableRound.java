@@ -13,11 +13,11 @@ final class DurableRound {
 
     private static final String VALUE = "v".repeat(100);
     private static final int KEYS = 10_000;
-    private static final long PATIENCE_SECONDS = 30;
+    private static final long TIMEOUT_SECONDS = 30;
 
     private final WriteMethod method;
     private final int writers;
-    private final Histogram latencies = new ConcurrentHistogram(TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS), 3);
+    private final Histogram latencies = new ConcurrentHistogram(TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS), 3);
 
     DurableRound(WriteMethod method, int writers) {
         this.method = method;
@@ -30,40 +30,40 @@ final class DurableRound {
      * @return writes per second, and the median and 99th percentile of their latency in microseconds
      */
     double[] run(long millis) throws InterruptedException {
-        CountDownLatch begun = new CountDownLatch(1);
-        long[] end = new long[1];
-        Workers threads = new Workers(method.threads(), first -> {
-            begun.await();
-            write(first, end[0]);
+        CountDownLatch startSignal = new CountDownLatch(1);
+        long[] endNanos = new long[1];
+        Workers threads = new Workers(method.threads(), firstWriter -> {
+            startSignal.await();
+            write(firstWriter, endNanos[0]);
         });
-        long start = System.nanoTime();
-        end[0] = start + TimeUnit.MILLISECONDS.toNanos(millis);
-        begun.countDown();
+        long startNanos = System.nanoTime();
+        endNanos[0] = startNanos + TimeUnit.MILLISECONDS.toNanos(millis);
+        startSignal.countDown();
         threads.join(method.name() + " failed");
-        long nanos = System.nanoTime() - start;
+        long nanos = System.nanoTime() - startNanos;
         return new double[] {latencies.getTotalCount() * 1e9 / nanos, micros(50), micros(99)};
     }
 
     /** Runs the writers of one thread. A writer starts its next write when its last one, the oldest in flight, has ended. */
-    private void write(int first, long end) throws Exception {
+    private void write(int firstWriter, long endNanos) throws Exception {
         Deque<CompletableFuture<?>> inFlight = new ArrayDeque<>();
-        int writer = first;
-        for (int n = first; System.nanoTime() - end < 0; n += method.threads()) {
+        int writer = firstWriter;
+        for (int n = firstWriter; System.nanoTime() - endNanos < 0; n += method.threads()) {
             if (writer >= writers) {
-                writer = first;
+                writer = firstWriter;
             }
-            if (inFlight.size() == (writers - first + method.threads() - 1) / method.threads()) {
-                inFlight.removeFirst().get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+            if (inFlight.size() == (writers - firstWriter + method.threads() - 1) / method.threads()) {
+                inFlight.removeFirst().get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
             }
-            long start = System.nanoTime();
+            long startNanos = System.nanoTime();
             inFlight.add(method.write()
-                    .of(writer, "key:" + n % KEYS, VALUE)
-                    .whenComplete((ok, failure) -> latencies.recordValue(System.nanoTime() - start))
+                    .set(writer, "key:" + n % KEYS, VALUE)
+                    .whenComplete((ok, failure) -> latencies.recordValue(System.nanoTime() - startNanos))
                     .toCompletableFuture());
             writer += method.threads();
         }
         for (CompletableFuture<?> last : inFlight) {
-            last.get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+            last.get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
         }
     }
 

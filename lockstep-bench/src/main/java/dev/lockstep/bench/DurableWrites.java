@@ -8,9 +8,8 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Throughput and latency of writes that two replicas must hold before they return, beside what a user would write today.
- *
- * <p>Prints a Markdown table for each number of writers; the contenders take {@link Turns}.
+ * Benchmarks the throughput and latency of writes that two replicas must confirm: Lockstep against SET and WAIT with Jedis and Lettuce.
+ * Prints a Markdown table for each number of writers.
  */
 public final class DurableWrites {
 
@@ -18,7 +17,7 @@ public final class DurableWrites {
     private static final List<Options.Spec> OPTIONS = Options.rounds(
             7, 1_000, 2, new Options.Spec("--writers", "only with so many; 0 for 1, 16, 64 and 256", 0, 0));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("writes/s", 0, true),
             new ResultTable.Column("p50, µs", 0, false),
             new ResultTable.Column("p99, µs", 0, false));
@@ -29,20 +28,20 @@ public final class DurableWrites {
         Options options = Options.parse(DurableWrites.class, OPTIONS, arguments);
         try (LocalDeployment redis = new Servers(0, REPLICAS).start();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
-            Results evidence = new Results(
+            Results results = new Results(
                     "durable-writes",
                     "SET of 100 bytes; " + redis.serverVersion() + ", " + new Servers(0, REPLICAS),
                     options,
                     System.out);
             int only = options.number("--writers");
             for (int writers : only == 0 ? List.of(1, 16, 64, 256) : List.of(only)) {
-                compare(redis, cache, writers, options.number("--millis"), evidence);
+                compare(redis, cache, writers, options.number("--millis"), results);
             }
-            evidence.write();
+            results.write();
         }
     }
 
-    private static void compare(LocalDeployment redis, Lockstep cache, int writers, int millis, Results evidence)
+    private static void compare(LocalDeployment redis, Lockstep cache, int writers, int millis, Results results)
             throws InterruptedException, IOException {
         int port = redis.primary().port();
         View<String, String> durable = cache.primary().writing(Durability.allReplicas());
@@ -54,14 +53,14 @@ public final class DurableWrites {
                 WriteMethod.sharedLettuce(port, writers, REPLICAS),
                 WriteMethod.lockstep("Lockstep, async, no durability", cache.primary(), writers));
         try {
-            evidence.compare(
+            results.compare(
                     writers == 1 ? "1 writer" : writers + " writers",
-                    FIGURES,
+                    COLUMNS,
                     methods,
                     WriteMethod::name,
                     method -> new DurableRound(method, writers).run(millis));
         } finally {
-            methods.forEach(method -> method.end().run());
+            methods.forEach(method -> method.closer().run());
         }
     }
 }

@@ -36,7 +36,7 @@ public final class FailoverDelay {
     private final LocalDeployment redis;
     private final Lockstep cache;
     private final boolean cluster;
-    private final AtomicInteger failedInTime = new AtomicInteger();
+    private final AtomicInteger failedCalls = new AtomicInteger();
     private final List<Long> delaysMicros = new ArrayList<>();
     private final List<Long> outagesMillis = new ArrayList<>();
 
@@ -58,9 +58,9 @@ public final class FailoverDelay {
                     .connect()) {
                 FailoverDelay measurement = new FailoverDelay(redis, cache, cluster);
                 for (int i = 1; i <= failovers; i++) {
-                    measurement.once(i);
+                    measurement.measureFailover(i);
                 }
-                measurement.summary();
+                measurement.printSummary();
             }
         }
     }
@@ -80,37 +80,37 @@ public final class FailoverDelay {
                         .quickDemotion(true);
     }
 
-    private void once(int number) throws InterruptedException {
+    private void measureFailover(int number) throws InterruptedException {
         awaitReplicas();
         String tag = "{" + number + "}"; // puts all keys of one failover into one slot, on any shard
         LocalServer primary = cluster ? redis.primary(SlotHash.getSlot(tag)) : redis.primary();
         List<LocalServer> replicas = redis.replicas(primary);
-        AtomicLong writableAt = new AtomicLong();
-        AtomicLong successAt = new AtomicLong();
+        AtomicLong writableAtNanos = new AtomicLong();
+        AtomicLong successAtNanos = new AtomicLong();
         AtomicBoolean stopped = new AtomicBoolean();
-        CountDownLatch held = new CountDownLatch(CALLERS);
+        CountDownLatch callsDone = new CountDownLatch(CALLERS);
         List<Thread> threads = new ArrayList<>();
         for (LocalServer replica : replicas) {
-            threads.add(start(() -> probe(replica, tag + ":probe", writableAt, stopped)));
+            threads.add(start(() -> probe(replica, tag + ":probe", writableAtNanos, stopped)));
         }
         primary.kill();
-        long killedAt = System.nanoTime();
+        long killedAtNanos = System.nanoTime();
         for (int caller = 0; caller < CALLERS; caller++) {
             String key = tag + ":caller:" + caller;
             threads.add(start(() -> {
                 try {
                     cache.primary().sync().set(key, Integer.toString(number));
-                    successAt.compareAndSet(0, System.nanoTime());
+                    successAtNanos.compareAndSet(0, System.nanoTime());
                 } catch (RuntimeException e) {
                     System.err.println("  " + e.getMessage());
-                    failedInTime.incrementAndGet();
+                    failedCalls.incrementAndGet();
                 }
-                held.countDown();
+                callsDone.countDown();
             }));
         }
-        held.await();
-        for (long until = System.nanoTime() + TIMEOUT.toNanos(); writableAt.get() == 0; ) {
-            if (System.nanoTime() - until > 0) {
+        callsDone.await();
+        for (long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos(); writableAtNanos.get() == 0; ) {
+            if (System.nanoTime() - deadlineNanos > 0) {
                 throw new IllegalStateException("No replica became writable");
             }
             LockSupport.parkNanos(1_000_000);
@@ -119,14 +119,14 @@ public final class FailoverDelay {
         for (Thread thread : threads) {
             thread.join();
         }
-        delaysMicros.add((successAt.get() - writableAt.get()) / 1000);
-        outagesMillis.add((successAt.get() - killedAt) / 1_000_000);
+        delaysMicros.add((successAtNanos.get() - writableAtNanos.get()) / 1000);
+        outagesMillis.add((successAtNanos.get() - killedAtNanos) / 1_000_000);
         System.err.printf(
                 Locale.ROOT,
                 "failover %2d: writable after %5d ms, first held call succeeds %6.1f ms later%n",
                 number,
-                (writableAt.get() - killedAt) / 1_000_000,
-                (successAt.get() - writableAt.get()) / 1e6);
+                (writableAtNanos.get() - killedAtNanos) / 1_000_000,
+                (successAtNanos.get() - writableAtNanos.get()) / 1e6);
         primary.restart();
     }
 
@@ -138,11 +138,11 @@ public final class FailoverDelay {
     }
 
     /** Writes directly to the replica until it accepts a write, which proves that it was promoted. */
-    private static void probe(LocalServer replica, String key, AtomicLong writableAt, AtomicBoolean stopped) {
-        while (!stopped.get() && writableAt.get() == 0) {
+    private static void probe(LocalServer replica, String key, AtomicLong writableAtNanos, AtomicBoolean stopped) {
+        while (!stopped.get() && writableAtNanos.get() == 0) {
             try {
                 if ("OK".equals(String.valueOf(replica.command("SET", key, "1")))) {
-                    writableAt.compareAndSet(0, System.nanoTime());
+                    writableAtNanos.compareAndSet(0, System.nanoTime());
                 }
             } catch (RuntimeException readOnly) {
                 // it is not promoted yet
@@ -152,9 +152,9 @@ public final class FailoverDelay {
     }
 
     private void awaitReplicas() {
-        long until = System.nanoTime() + Duration.ofSeconds(30).toNanos();
+        long deadlineNanos = System.nanoTime() + Duration.ofSeconds(30).toNanos();
         while (!replicasAreInSync()) {
-            if (System.nanoTime() - until > 0) {
+            if (System.nanoTime() - deadlineNanos > 0) {
                 throw new IllegalStateException("The replicas did not come back: " + cache.topology());
             }
             LockSupport.parkNanos(20_000_000);
@@ -162,17 +162,17 @@ public final class FailoverDelay {
     }
 
     private boolean replicasAreInSync() {
-        return cache.topology().shards().stream().allMatch(FailoverDelay::isInStep);
+        return cache.topology().shards().stream().allMatch(FailoverDelay::isInSync);
     }
 
-    private static boolean isInStep(Shard shard) {
+    private static boolean isInSync(Shard shard) {
         return shard.primary() != null
                 && shard.primary().reachable()
                 && !shard.replicas().isEmpty()
-                && shard.replicas().stream().allMatch(replica -> isInStep(replica, shard.primary()));
+                && shard.replicas().stream().allMatch(replica -> isInSync(replica, shard.primary()));
     }
 
-    private static boolean isInStep(Node replica, Node primary) {
+    private static boolean isInSync(Node replica, Node primary) {
         Position atReplica = replica.position();
         Position atPrimary = primary.position();
         return replica.reachable()
@@ -184,7 +184,7 @@ public final class FailoverDelay {
                 && atReplica.history().equals(atPrimary.history());
     }
 
-    private void summary() {
+    private void printSummary() {
         System.out.printf(
                 Locale.ROOT,
                 """
@@ -198,6 +198,6 @@ public final class FailoverDelay {
                 Ratios.median(delaysMicros.stream()) / 1e3,
                 Collections.max(delaysMicros) / 1e3,
                 cache.stats().callsHeld(),
-                failedInTime.get());
+                failedCalls.get());
     }
 }

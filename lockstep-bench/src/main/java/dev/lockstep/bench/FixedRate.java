@@ -17,8 +17,8 @@ final class FixedRate {
     private final int perSecond;
     private final LongSupplier clock;
     private final LongConsumer park;
-    private final long start;
-    private final double[] micros;
+    private final long startNanos;
+    private final double[] latenciesMicros;
     private final AtomicInteger next = new AtomicInteger();
 
     /** {@code clock} and {@code park} work in nanoseconds. {@code park} may return early. */
@@ -26,24 +26,26 @@ final class FixedRate {
         this.perSecond = perSecond;
         this.clock = clock;
         this.park = park;
-        this.micros = new double[calls];
-        this.start = clock.getAsLong() + LEAD_NANOS;
+        this.latenciesMicros = new double[calls];
+        this.startNanos = clock.getAsLong() + LEAD_NANOS;
     }
 
     /** Makes calls, each with its number, until none is left. Every thread of the pool runs this. */
     void work(IntConsumer call) {
-        for (int i = next.getAndIncrement(); i < micros.length; i = next.getAndIncrement()) {
-            long due = start + i * 1_000_000_000L / perSecond;
-            for (long early = due - clock.getAsLong(); early > 0; early = due - clock.getAsLong()) {
-                park.accept(early);
+        for (int i = next.getAndIncrement(); i < latenciesMicros.length; i = next.getAndIncrement()) {
+            long dueNanos = startNanos + i * 1_000_000_000L / perSecond;
+            for (long waitNanos = dueNanos - clock.getAsLong();
+                    waitNanos > 0;
+                    waitNanos = dueNanos - clock.getAsLong()) {
+                park.accept(waitNanos);
             }
             call.accept(i);
-            micros[i] = (clock.getAsLong() - due) / 1e3;
+            latenciesMicros[i] = (clock.getAsLong() - dueNanos) / 1e3;
         }
     }
 
     /** The latencies in microseconds, in the order of the schedule. Read them only after all threads have ended their work. */
-    double[] micros() {
-        return micros;
+    double[] latenciesMicros() {
+        return latenciesMicros;
     }
 }

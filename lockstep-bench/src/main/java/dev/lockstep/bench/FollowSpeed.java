@@ -23,13 +23,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Measures how soon after a commit its keys are gone from Redis: by a follower, and by Debezium's engine if that is on the class path.
+ * Benchmarks the delay from a database commit to the deletion of its cached keys in Redis: with Lockstep's reader of the database log, and
+ * with Debezium's engine if that is on the class path.
  *
- * <p>Each turn starts one contender in a new JVM, and warms it up. Redis tells when a key is deleted, so all are measured alike.
+ * <p>Each round starts one of them in a new JVM, and warms it up. Keyspace notifications time the deletions, so all are measured alike.
  */
 public final class FollowSpeed {
 
-    private static final Duration PATIENCE = Duration.ofMinutes(2);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     private static final List<Options.Spec> OPTIONS = List.of(
             new Options.Spec("--rounds", "turns of each contender", 3, 1),
@@ -37,7 +38,7 @@ public final class FollowSpeed {
             new Options.Spec("--commits", "commits of one row in a turn", 500, 1),
             new Options.Spec("--rows", "rows of the large update", 100_000, 100));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("median, ms", 2, true),
             new ResultTable.Column("99%, ms", 1, true),
             new ResultTable.Column("rows/s", 0, true));
@@ -45,7 +46,7 @@ public final class FollowSpeed {
     /** @param program a class or a source file, which gets the addresses of the database and of Redis, and the setting */
     private record Deleter(String name, String program, String setting) {}
 
-    /** A process of an application that only follows. */
+    /** An application process that only reads the database log and invalidates keys. */
     static final class Following {
         private Following() {}
 
@@ -60,7 +61,7 @@ public final class FollowSpeed {
     private final PriceTable table;
     private final int commits;
     private final int rows;
-    private final Map<String, Long> deletedAt = new ConcurrentHashMap<>();
+    private final Map<String, Long> deletedAtNanos = new ConcurrentHashMap<>();
 
     private FollowSpeed(LocalDeployment servers, RedisClient client, PriceTable table, Options options) {
         this.servers = servers;
@@ -72,7 +73,7 @@ public final class FollowSpeed {
         events.addListener(new RedisPubSubAdapter<>() {
             @Override
             public void message(String channel, String key) {
-                deletedAt.putIfAbsent(key, System.nanoTime());
+                deletedAtNanos.putIfAbsent(key, System.nanoTime());
             }
         });
         events.sync().subscribe("__keyevent@0__:del");
@@ -89,30 +90,31 @@ public final class FollowSpeed {
             String source = SyncProcess.checkout()
                     .resolve("lockstep-bench/debezium/DebeziumDeleter.java")
                     .toString();
-            Stream.of("default", "tuned").forEach(how -> deleters.add(new Deleter("Debezium, " + how, source, how)));
+            Stream.of("default", "tuned")
+                    .forEach(setting -> deleters.add(new Deleter("Debezium, " + setting, source, setting)));
         }
         int rows = options.number("--rows");
         try (LocalDeployment redis = new Servers(0, 0).start();
                 RedisClient client = RedisClient.create(redis.uri());
                 PriceTable table = new PriceTable(Math.max(rows, 4 * options.number("--commits")))) {
-            Results evidence = new Results(
+            Results results = new Results(
                     "follow",
                     options.number("--commits") + " commits of one row, and one of " + rows + " rows; "
                             + redis.serverVersion() + " and " + table.version(),
                     options,
                     out);
-            evidence.compare(
+            results.compare(
                     "from the commit to the deletion",
-                    FIGURES,
+                    COLUMNS,
                     deleters,
                     Deleter::name,
-                    new FollowSpeed(redis, client, table, options)::turn);
-            evidence.write();
-            return evidence;
+                    new FollowSpeed(redis, client, table, options)::runRound);
+            results.write();
+            return results;
         }
     }
 
-    private double[] turn(Deleter deleter) throws InterruptedException {
+    private double[] runRound(Deleter deleter) throws InterruptedException {
         await(table::dropSlots);
         redis.flushall();
         LocalProcess process = LocalProcess.start(folder -> List.of(
@@ -131,43 +133,43 @@ public final class FollowSpeed {
         try (process) {
             fill(1);
             await(() -> {
-                table.change(0, 1);
+                table.updateRows(0, 1);
                 return redis.exists(key(0)) == 0;
             });
             rowsPerSecond();
-            latencies(4 * commits, 0);
+            latenciesMillis(4 * commits, 0);
             rowsPerSecond();
-            double[] millis = latencies(commits, 10);
+            double[] millis = latenciesMillis(commits, 10);
             return new double[] {millis[millis.length / 2], millis[millis.length * 99 / 100], rowsPerSecond()};
         }
     }
 
     /** Sorted. The pauses vary, so that no poll falls in step with the commits. */
-    private double[] latencies(int count, int longestPause) throws InterruptedException {
+    private double[] latenciesMillis(int count, int maxPauseMillis) throws InterruptedException {
         fill(count);
         redis.configSet("notify-keyspace-events", "Eg");
-        deletedAt.clear();
-        long[] committedAt = new long[count];
+        deletedAtNanos.clear();
+        long[] committedAtNanos = new long[count];
         for (int id = 0; id < count; id++) {
-            Thread.sleep(longestPause == 0 ? 0 : 1 + id * 7L % longestPause);
-            table.change(id, id + 1);
-            committedAt[id] = System.nanoTime();
+            Thread.sleep(maxPauseMillis == 0 ? 0 : 1 + id * 7L % maxPauseMillis);
+            table.updateRows(id, id + 1);
+            committedAtNanos[id] = System.nanoTime();
         }
-        await(() -> IntStream.range(0, count).allMatch(id -> deletedAt.containsKey(key(id))));
+        await(() -> IntStream.range(0, count).allMatch(id -> deletedAtNanos.containsKey(key(id))));
         redis.configSet("notify-keyspace-events", "");
         return IntStream.range(0, count)
-                .mapToDouble(id -> (Objects.requireNonNull(deletedAt.get(key(id))) - committedAt[id]) / 1e6)
+                .mapToDouble(id -> (Objects.requireNonNull(deletedAtNanos.get(key(id))) - committedAtNanos[id]) / 1e6)
                 .sorted()
                 .toArray();
     }
 
     private double rowsPerSecond() throws InterruptedException {
         fill(rows);
-        table.change(0, rows);
-        long committedAt = System.nanoTime();
+        table.updateRows(0, rows);
+        long committedAtNanos = System.nanoTime();
         await(() ->
                 redis.dbsize() < 100 && redis.keys("prices:[0-9]*").isEmpty()); // a follower has some keys of its own
-        return rows * 1e9 / (System.nanoTime() - committedAt);
+        return rows * 1e9 / (System.nanoTime() - committedAtNanos);
     }
 
     private void fill(int count) {
@@ -179,10 +181,10 @@ public final class FollowSpeed {
     }
 
     static void await(BooleanSupplier condition) throws InterruptedException {
-        long began = System.nanoTime();
+        long startNanos = System.nanoTime();
         while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - began > PATIENCE.toNanos()) {
-                throw new IllegalStateException("Nothing has come through the log for " + PATIENCE.toSeconds() + " s");
+            if (System.nanoTime() - startNanos > TIMEOUT.toNanos()) {
+                throw new IllegalStateException("Nothing has come through the log for " + TIMEOUT.toSeconds() + " s");
             }
             Thread.sleep(5);
         }

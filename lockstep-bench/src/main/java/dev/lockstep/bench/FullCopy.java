@@ -9,10 +9,8 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.FlushMode;
 
 /**
- * Measures full copies of the same data from one server to another: by {@code lockstep sync}, by {@code REPLICAOF}, and by a
- * copier built on redis-replicator.
- *
- * <p>Prints a Markdown table for each data set; the contenders take {@link Turns}.
+ * Benchmarks full copies of the same data from one server to another: by {@code lockstep sync}, by {@code REPLICAOF}, and by a copier built
+ * on redis-replicator. Prints a Markdown table for each data set.
  */
 public final class FullCopy {
 
@@ -25,7 +23,7 @@ public final class FullCopy {
             new Options.Spec("--ways", "only the first so many ways to copy", 4, 1),
             new Options.Spec("--heap", "of a copying process, in MB", 256, 32));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("keys/s", 0, false),
             new ResultTable.Column("seconds", 2, true),
             new ResultTable.Column("copier's CPU, s", 2, false),
@@ -33,7 +31,7 @@ public final class FullCopy {
             new ResultTable.Column("target's CPU, s", 2, false));
 
     /** The most bookkeeping keys that a copy stores in a target that is not a cluster. */
-    private static final int MOST_OWN_KEYS = 8;
+    private static final int MAX_BOOKKEEPING_KEYS = 8;
 
     private FullCopy() {}
 
@@ -45,18 +43,18 @@ public final class FullCopy {
         Options options = Options.parse(FullCopy.class, OPTIONS, arguments);
         SyncProcess.prepare();
         Servers servers = new Servers(0, 0);
-        int heap = options.number("--heap");
+        int heapMegabytes = options.number("--heap");
         List<CopyMethod> methods = List.<CopyMethod>of(
-                        new LockstepCopy(heap),
+                        new LockstepCopy(heapMegabytes),
                         new NativeCopy("REPLICAOF, as by default", "disabled"),
                         new NativeCopy("REPLICAOF, repl-diskless-load swapdb", "swapdb"),
-                        new ProcessCopy("redis-replicator", ReplicatorCopier.class, heap))
+                        new ProcessCopy("redis-replicator", ReplicatorCopier.class, heapMegabytes))
                 .subList(0, Math.min(4, options.number("--ways")));
         try (LocalDeployment source = servers.start();
                 LocalDeployment target = servers.start()) {
-            Results evidence = new Results(
+            Results results = new Results(
                     "full-copy",
-                    "Each copying process has a heap of " + heap + " MB; " + source.serverVersion(),
+                    "Each copying process has a heap of " + heapMegabytes + " MB; " + source.serverVersion(),
                     options,
                     out);
             int only = options.number("--data");
@@ -67,45 +65,46 @@ public final class FullCopy {
                     case TOGETHER -> 4 * options.number("--others");
                 };
                 if (only == 0 || only == data.number()) {
-                    empty(source.primary());
+                    flush(source.primary());
                     try (Jedis jedis = Servers.jedis(source.primary())) {
                         data.fill(jedis, keys);
                     }
-                    evidence.compare(
+                    results.compare(
                             data.name(keys),
-                            FIGURES,
+                            COLUMNS,
                             methods,
                             CopyMethod::name,
-                            method -> copied(method, keys, source.primary(), target.primary()));
+                            method -> measureCopy(method, keys, source.primary(), target.primary()));
                 }
             }
-            evidence.write();
-            return evidence;
+            results.write();
+            return results;
         }
     }
 
-    private static double[] copied(CopyMethod method, int keys, LocalServer source, LocalServer target)
+    private static double[] measureCopy(CopyMethod method, int keys, LocalServer source, LocalServer target)
             throws InterruptedException, IOException {
-        empty(target); // not on the account of the copy
-        double before = Servers.cpuSeconds(target.pid());
-        CopyMethod.Cost taken = copy(method, keys, source, target);
-        double cpu = Servers.cpuSeconds(target.pid()) - before;
-        return new double[] {keys / taken.seconds(), taken.seconds(), taken.cpuSeconds(), taken.peakMegabytes(), cpu};
+        flush(target); // before the measurement, so that it is not counted
+        double cpuBeforeSeconds = Servers.cpuSeconds(target.pid());
+        CopyMethod.Cost cost = copy(method, keys, source, target);
+        double cpuSeconds = Servers.cpuSeconds(target.pid()) - cpuBeforeSeconds;
+        return new double[] {keys / cost.seconds(), cost.seconds(), cost.cpuSeconds(), cost.peakMegabytes(), cpuSeconds
+        };
     }
 
     /** Empties the target, copies, and fails unless the target then has so many keys. */
     static CopyMethod.Cost copy(CopyMethod method, int keys, LocalServer source, LocalServer target)
             throws InterruptedException, IOException {
-        empty(target);
-        CopyMethod.Cost taken = method.copy(source, target);
-        long held = target.command("DBSIZE") instanceof Long number ? number : 0;
-        if (held < keys || held > keys + MOST_OWN_KEYS) {
-            throw new IllegalStateException(method.name() + " copied " + held + " of " + keys + " keys");
+        flush(target);
+        CopyMethod.Cost cost = method.copy(source, target);
+        long targetKeys = target.command("DBSIZE") instanceof Long number ? number : 0;
+        if (targetKeys < keys || targetKeys > keys + MAX_BOOKKEEPING_KEYS) {
+            throw new IllegalStateException(method.name() + " copied " + targetKeys + " of " + keys + " keys");
         }
-        return taken;
+        return cost;
     }
 
-    private static void empty(LocalServer server) {
+    private static void flush(LocalServer server) {
         try (Jedis jedis = Servers.jedis(server)) {
             jedis.flushAll(FlushMode.SYNC);
         }

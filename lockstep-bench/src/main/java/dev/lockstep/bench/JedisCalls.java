@@ -10,19 +10,18 @@ import redis.clients.jedis.UnifiedJedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * Calls through Jedis. A blocking call uses a pooled connection. Other calls go into the thread's own pipeline, and the thread sends
- * it and waits for it whenever it holds a whole window.
+ * The benchmark adapter for Jedis. A blocking call uses a pooled connection. Other calls go into the thread's own pipeline, which is sent
+ * and awaited whenever it holds {@code window} calls.
  */
 final class JedisCalls implements Calls {
 
     private record PendingCall(
-            Response<String> response,
-            BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {}
+            Response<String> response, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {}
 
     private final UnifiedJedis jedis;
     private final @Nullable AbstractPipeline pipeline;
     private final int window;
-    private final List<PendingCall> gathered = new ArrayList<>();
+    private final List<PendingCall> buffered = new ArrayList<>();
 
     JedisCalls(UnifiedJedis jedis, int window) {
         this.jedis = jedis;
@@ -46,14 +45,14 @@ final class JedisCalls implements Calls {
     }
 
     @Override
-    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        buffer(new PendingCall(pipeline().get(key), whenAnswered));
+    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+        buffer(new PendingCall(pipeline().get(key), callback));
     }
 
     @Override
     public void set(
-            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        buffer(new PendingCall(pipeline().set(key, value), whenAnswered));
+            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+        buffer(new PendingCall(pipeline().set(key, value), callback));
     }
 
     private AbstractPipeline pipeline() {
@@ -64,8 +63,8 @@ final class JedisCalls implements Calls {
     }
 
     private void buffer(PendingCall call) {
-        gathered.add(call);
-        if (gathered.size() == window) {
+        buffered.add(call);
+        if (buffered.size() == window) {
             flush();
         }
     }
@@ -73,14 +72,14 @@ final class JedisCalls implements Calls {
     @Override
     public void flush() {
         pipeline().sync();
-        for (PendingCall call : gathered) {
+        for (PendingCall call : buffered) {
             try {
-                call.whenAnswered().accept(call.response().get(), null);
+                call.callback().accept(call.response().get(), null);
             } catch (JedisException e) {
-                call.whenAnswered().accept(null, e);
+                call.callback().accept(null, e);
             }
         }
-        gathered.clear();
+        buffered.clear();
     }
 
     @Override

@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.Objects;
 import redis.clients.jedis.Jedis;
 
-/** Measures a copy key by key beside one by PSYNC: its speed, and its load on the source. Prints a Markdown table. */
+/**
+ * Benchmarks the two modes of {@code lockstep sync}, reading key by key and replicating by PSYNC: their speed, and their load on the
+ * source. Prints a Markdown table.
+ */
 public final class KeyByKey {
 
     private static final List<Options.Spec> OPTIONS = List.of(
@@ -21,15 +24,15 @@ public final class KeyByKey {
             new Options.Spec("--keys", "hashes, lists, sets and sorted sets together", 100_000, 1),
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("keys/s", 0, true),
             new ResultTable.Column("source's CPU for the full copy, s", 2, true),
             new ResultTable.Column("source's CPU under writes, %", 1, true));
 
-    private static final Duration BOUND = Duration.ofMinutes(10);
+    private static final Duration TIMEOUT = Duration.ofMinutes(10);
 
     /** @param aclRule grants or denies PSYNC to the source's user */
-    private record Way(String name, String aclRule) {}
+    private record CopyMode(String name, String aclRule) {}
 
     private KeyByKey() {}
 
@@ -45,17 +48,17 @@ public final class KeyByKey {
                 Jedis jedis = Servers.jedis(source.primary())) {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
             CopyData.MIXED.fill(jedis, options.number("--keys"));
-            Results evidence = new Results("key-by-key", source.serverVersion(), options, out);
-            evidence.compare(
+            Results results = new Results("key-by-key", source.serverVersion(), options, out);
+            results.compare(
                     CopyData.MIXED.name(options.number("--keys")),
-                    FIGURES,
-                    List.of(new Way("Key by key, told by tracking", "-psync"), new Way("By PSYNC", "+psync")),
-                    Way::name,
-                    way -> {
-                        source.primary().command("ACL", "SETUSER", "default", way.aclRule());
+                    COLUMNS,
+                    List.of(new CopyMode("Key by key, told by tracking", "-psync"), new CopyMode("By PSYNC", "+psync")),
+                    CopyMode::name,
+                    mode -> {
+                        source.primary().command("ACL", "SETUSER", "default", mode.aclRule());
                         return round(source, target, options);
                     });
-            return evidence;
+            return results;
         }
     }
 
@@ -64,30 +67,30 @@ public final class KeyByKey {
         target.primary().command("FLUSHALL");
         long keys = (Long) Objects.requireNonNull(source.primary().command("DBSIZE"));
         Path spool = Files.createTempDirectory("lockstep-bench");
-        double idle = cpuSeconds(source);
-        long begun = System.nanoTime();
+        double initialCpuSeconds = cpuSeconds(source);
+        long startNanos = System.nanoTime();
         try (MixedWrites writes = new MixedWrites(source.primary().port(), 500);
                 Sync sync = Sync.from(Servers.deployment(source).build())
                         .to(Servers.deployment(target).build())
                         .spool(spool)
                         .start()) {
-            awaitInStep(sync);
-            long copied = System.nanoTime();
-            double afterCopy = cpuSeconds(source);
+            awaitCaughtUp(sync);
+            long copiedAtNanos = System.nanoTime();
+            double cpuAfterCopySeconds = cpuSeconds(source);
             writes.run(options.number("--rate"), options.number("--millis") * 1_000_000L, () -> {});
-            awaitInStep(sync);
+            awaitCaughtUp(sync);
             return new double[] {
-                keys / ((copied - begun) / 1e9),
-                afterCopy - idle,
-                100 * (cpuSeconds(source) - afterCopy) / ((System.nanoTime() - copied) / 1e9)
+                keys / ((copiedAtNanos - startNanos) / 1e9),
+                cpuAfterCopySeconds - initialCpuSeconds,
+                100 * (cpuSeconds(source) - cpuAfterCopySeconds) / ((System.nanoTime() - copiedAtNanos) / 1e9)
             };
         } finally {
-            Servers.remove(spool);
+            Servers.deleteRecursively(spool);
         }
     }
 
-    private static void awaitInStep(Sync sync) throws InterruptedException {
-        if (!sync.awaitInStep(BOUND)) {
+    private static void awaitCaughtUp(Sync sync) throws InterruptedException {
+        if (!sync.awaitInStep(TIMEOUT)) {
             throw new IllegalStateException("Not in step: " + sync.progress());
         }
     }

@@ -28,24 +28,24 @@ public final class KeyByKeyLatency {
     private static final List<Options.Spec> OPTIONS = Options.rounds(
             5, 10_000, 1, new Options.Spec("--rate", "commands per second; a third are writes", 1_500, 3));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("GET, 90%, µs", 0, true),
             new ResultTable.Column("99%, µs", 0, false),
             new ResultTable.Column("source's CPU, %", 1, false));
 
     /** A member of the hot key whose score is the time of its latest write, so that the target shows its own lag. */
-    private static final String CLOCK = "clock";
+    private static final String TIMESTAMP_MEMBER = "clock";
 
-    private static final int LOOKS_PER_SECOND = 10;
-    private static final Duration BOUND = Duration.ofMinutes(2);
+    private static final int LAG_SAMPLES_PER_SECOND = 10;
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     private final LocalDeployment source;
     private final LocalDeployment target;
     private final Options options;
     private final SampleLoad load = new SampleLoad(new SplittableRandom(1));
 
-    /** For each round with a copy, the hot key's lag at each look, in milliseconds. */
-    private final List<double[]> lags = new ArrayList<>();
+    /** The samples of the hot key's lag, for each round with a copy. */
+    private final List<double[]> lagsMillis = new ArrayList<>();
 
     private KeyByKeyLatency(LocalDeployment source, LocalDeployment target, Options options) {
         this.source = source;
@@ -71,14 +71,14 @@ public final class KeyByKeyLatency {
         try (Jedis jedis = Servers.jedis(source.primary())) {
             SampleLoad.first().forEach(command -> send(jedis, command));
         }
-        Results evidence = new Results("key-by-key-latency", source.serverVersion(), options, out);
-        evidence.compare(
+        Results results = new Results("key-by-key-latency", source.serverVersion(), options, out);
+        results.compare(
                 String.format(Locale.ROOT, "%,d commands/s", options.number("--rate")),
-                FIGURES,
+                COLUMNS,
                 List.of(true, false),
-                copies -> copies ? "Key by key, told by tracking" : "No copy",
-                copies -> copies ? roundWithCopy() : round(new double[0]));
-        double[] counted = lags.stream()
+                withCopy -> withCopy ? "Key by key, told by tracking" : "No copy",
+                withCopy -> withCopy ? roundWithCopy() : round(new double[0]));
+        double[] counted = lagsMillis.stream()
                 .skip(options.number("--warmups"))
                 .flatMapToDouble(Arrays::stream)
                 .toArray();
@@ -87,54 +87,55 @@ public final class KeyByKeyLatency {
                 "%nThe hot key lagged by %.1f s in the median, and by at most %.1f s.%n",
                 LatencyTable.percentile(Arrays.stream(counted), 500) / 1e3,
                 LatencyTable.percentile(Arrays.stream(counted), 1_000) / 1e3);
-        evidence.write();
-        return evidence;
+        results.write();
+        return results;
     }
 
     private double[] roundWithCopy() throws InterruptedException {
-        source.primary().command("ZADD", SampleLoad.HOT_KEY, Long.toString(System.currentTimeMillis()), CLOCK);
+        source.primary()
+                .command("ZADD", SampleLoad.HOT_KEY, Long.toString(System.currentTimeMillis()), TIMESTAMP_MEMBER);
         try (Sync sync = Sync.from(Servers.deployment(source).build())
                 .to(Servers.deployment(target).build())
                 .start()) {
-            awaitInStep(sync);
-            double[] lag = new double[count(LOOKS_PER_SECOND)];
-            lags.add(lag);
-            double[] figures = round(lag);
-            awaitInStep(sync);
+            awaitCaughtUp(sync);
+            double[] lagMillis = new double[callsPerRound(LAG_SAMPLES_PER_SECOND)];
+            lagsMillis.add(lagMillis);
+            double[] figures = round(lagMillis);
+            awaitCaughtUp(sync);
             return figures;
         }
     }
 
-    private static void awaitInStep(Sync sync) throws InterruptedException {
-        if (!sync.awaitInStep(BOUND)) {
+    private static void awaitCaughtUp(Sync sync) throws InterruptedException {
+        if (!sync.awaitInStep(TIMEOUT)) {
             throw new IllegalStateException("Not in step: " + sync.progress());
         }
     }
 
-    /** @param lag receives the hot key's lag at each look; empty without a copy */
-    private double[] round(double[] lag) throws InterruptedException {
+    /** @param lagMillis receives the samples of the hot key's lag; empty without a copy */
+    private double[] round(double[] lagMillis) throws InterruptedException {
         int writeRate = options.number("--rate") / 3;
         int readRate = options.number("--rate") - writeRate;
         List<SampleLoad.Command> writes =
-                Stream.generate(load::nextWrite).limit(count(writeRate)).toList();
+                Stream.generate(load::nextWrite).limit(callsPerRound(writeRate)).toList();
         List<SampleLoad.Command> reads =
-                Stream.generate(load::nextRead).limit(count(readRate)).toList();
+                Stream.generate(load::nextRead).limit(callsPerRound(readRate)).toList();
         ExecutorService threads = Executors.newCachedThreadPool();
         try (Jedis reader = Servers.jedis(source.primary());
                 Jedis writer = Servers.jedis(source.primary());
                 Jedis clock = Servers.jedis(source.primary());
                 Jedis copy = Servers.jedis(target.primary())) {
             ServerCounters before = ServerCounters.of(source.primary());
-            long began = System.currentTimeMillis();
+            long startMillis = System.currentTimeMillis();
             List<Future<double[]>> ended = threads.invokeAll(List.of(
-                    at(readRate, i -> send(reader, reads.get(i))),
-                    at(writeRate, i -> send(writer, writes.get(i))),
-                    at(LOOKS_PER_SECOND, i -> {
-                        if (i < lag.length) {
-                            lag[i] = System.currentTimeMillis()
-                                    - Math.max((double) began, copy.zscore(SampleLoad.HOT_KEY, CLOCK));
+                    atFixedRate(readRate, i -> send(reader, reads.get(i))),
+                    atFixedRate(writeRate, i -> send(writer, writes.get(i))),
+                    atFixedRate(LAG_SAMPLES_PER_SECOND, i -> {
+                        if (i < lagMillis.length) {
+                            lagMillis[i] = System.currentTimeMillis()
+                                    - Math.max((double) startMillis, copy.zscore(SampleLoad.HOT_KEY, TIMESTAMP_MEMBER));
                         }
-                        clock.zadd(SampleLoad.HOT_KEY, (double) System.currentTimeMillis(), CLOCK);
+                        clock.zadd(SampleLoad.HOT_KEY, (double) System.currentTimeMillis(), TIMESTAMP_MEMBER);
                     })));
             ServerCounters after = ServerCounters.of(source.primary());
             List<double[]> micros = new ArrayList<>();
@@ -144,7 +145,9 @@ public final class KeyByKeyLatency {
             return new double[] {
                 LatencyTable.percentile(Arrays.stream(micros.get(0)), 900),
                 LatencyTable.percentile(Arrays.stream(micros.get(0)), 990),
-                100 * (after.cpuSeconds() - before.cpuSeconds()) / ((after.nanos() - before.nanos()) / 1e9)
+                100
+                        * (after.cpuSeconds() - before.cpuSeconds())
+                        / ((after.sampledAtNanos() - before.sampledAtNanos()) / 1e9)
             };
         } catch (ExecutionException e) {
             throw new IllegalStateException("The application failed", e);
@@ -153,16 +156,17 @@ public final class KeyByKeyLatency {
         }
     }
 
-    private int count(int perSecond) {
+    private int callsPerRound(int perSecond) {
         return Math.toIntExact(Math.max(1, (long) perSecond * options.number("--millis") / 1_000));
     }
 
     /** Makes calls at this rate for a round, and returns their latencies. */
-    private Callable<double[]> at(int perSecond, IntConsumer call) {
+    private Callable<double[]> atFixedRate(int perSecond, IntConsumer call) {
         return () -> {
-            FixedRate schedule = new FixedRate(perSecond, count(perSecond), System::nanoTime, LockSupport::parkNanos);
+            FixedRate schedule =
+                    new FixedRate(perSecond, callsPerRound(perSecond), System::nanoTime, LockSupport::parkNanos);
             schedule.work(call);
-            return schedule.micros();
+            return schedule.latenciesMicros();
         };
     }
 

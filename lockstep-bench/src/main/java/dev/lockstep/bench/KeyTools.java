@@ -9,7 +9,10 @@ import java.util.Locale;
 import java.util.Objects;
 import redis.clients.jedis.Jedis;
 
-/** Measures a copy key by key, and {@code verify}, beside {@link PlainKeyTool}. Prints Markdown tables. */
+/**
+ * Benchmarks {@code lockstep sync} in key-by-key mode and {@code lockstep verify} against a minimal SCAN and DUMP program. Prints Markdown
+ * tables.
+ */
 public final class KeyTools {
 
     private static final List<Options.Spec> OPTIONS = List.of(
@@ -17,7 +20,7 @@ public final class KeyTools {
             new Options.Spec("--warmups", "rounds before, not counted", 0, 0),
             new Options.Spec("--keys", "strings and hashes together", 300_000, 1));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("seconds", 2, true),
             new ResultTable.Column("own CPU, s", 2, true),
             new ResultTable.Column("servers' CPU, s", 2, true),
@@ -25,7 +28,7 @@ public final class KeyTools {
 
     private static final int HEAP_MEGABYTES = 256;
 
-    private static final String HASHES = """
+    private static final String FILL_HASHES_SCRIPT = """
             local fields = {}
             for i = 1, 20 do fields[i] = 'field-' .. i end
             for i = 1, ARGV[1] do fields[2] = i redis.call('HSET', 'hash:' .. i, unpack(fields)) end""";
@@ -64,28 +67,28 @@ public final class KeyTools {
                 LocalDeployment target = servers.start();
                 Jedis jedis = Servers.jedis(source.primary())) {
             CopyData.COMPRESSIBLE.fill(jedis, keys - keys / 4);
-            jedis.eval(HASHES, 0, String.valueOf(keys / 4));
-            Results evidence = new Results("key-tools", source.serverVersion(), options, out);
-            evidence.compare(
+            jedis.eval(FILL_HASHES_SCRIPT, 0, String.valueOf(keys / 4));
+            Results results = new Results("key-tools", source.serverVersion(), options, out);
+            results.compare(
                     String.format(Locale.ROOT, "Copy of %,d keys, key by key", keys),
-                    FIGURES,
-                    beside(PlainKeyTool.Copy.class, "sync", "--way", "key-by-key", "--until-caught-up"),
+                    COLUMNS,
+                    withBaseline(PlainKeyTool.Copy.class, "sync", "--way", "key-by-key", "--until-caught-up"),
                     CopyMethod::name,
                     method -> {
                         target.primary().command("FLUSHALL");
                         return round(method, source.primary(), target.primary(), keys);
                     });
-            evidence.compare(
+            results.compare(
                     String.format(Locale.ROOT, "`verify` of %,d keys", keys),
-                    FIGURES,
-                    beside(PlainKeyTool.Compare.class, "verify"),
+                    COLUMNS,
+                    withBaseline(PlainKeyTool.Compare.class, "verify"),
                     CopyMethod::name,
                     method -> round(method, source.primary(), target.primary(), keys));
-            return evidence;
+            return results;
         }
     }
 
-    private static List<CopyMethod> beside(Class<?> plain, String command, String... options) {
+    private static List<CopyMethod> withBaseline(Class<?> plain, String command, String... options) {
         return List.of(new Command(command, List.of(options)), new ProcessCopy("Plain program", plain, HEAP_MEGABYTES));
     }
 
@@ -97,12 +100,12 @@ public final class KeyTools {
         if ((Long) Objects.requireNonNull(target.command("DBSIZE")) < keys) {
             throw new IllegalStateException("The target lacks keys after " + method.name());
         }
-        double cpu = 0;
+        double cpuSeconds = 0;
         double commands = 0;
         for (int i = 0; i < before.size(); i++) {
-            cpu += after.get(i).cpuSeconds() - before.get(i).cpuSeconds();
+            cpuSeconds += after.get(i).cpuSeconds() - before.get(i).cpuSeconds();
             commands += after.get(i).commands() - before.get(i).commands();
         }
-        return new double[] {cost.seconds(), cost.cpuSeconds(), cpu, commands / keys};
+        return new double[] {cost.seconds(), cost.cpuSeconds(), cpuSeconds, commands / keys};
     }
 }

@@ -25,17 +25,17 @@ final class Keys {
         }
     }
 
-    static String any(RandomGenerator random) {
+    static String randomKey(RandomGenerator random) {
         return NAMES[random.nextInt(COUNT)];
     }
 
     /** Distinct keys. In a cluster nearly each has its own slot, and they cover all shards. */
-    static String[] some(int count, RandomGenerator random) {
-        String[] some = new String[count];
+    static String[] randomKeys(int count, RandomGenerator random) {
+        String[] keys = new String[count];
         int first = random.nextInt(COUNT);
         for (int i = 0; i < count; i++) {
-            some[i] = NAMES[(first + i) % COUNT];
+            keys[i] = NAMES[(first + i) % COUNT];
         }
-        return some;
+        return keys;
     }
 }

@@ -14,7 +14,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
-/** Shows what one large update does to a followed cache: how long it returns an old value, how long it is cold, and what heap it takes. */
+/**
+ * Measures the effect of one large UPDATE on a cache that is invalidated from the database's log: how long it returns a stale value, how
+ * long it is cold, and how much heap it needs.
+ */
 public final class LargeUpdate {
 
     private static final List<Options.Spec> OPTIONS =
@@ -40,7 +43,8 @@ public final class LargeUpdate {
                             + ", rows | Update, s | Last row old for, s | Another key missed for, s | Emptied by | Most live heap, MB |");
             out.println("|---|---|---|---|---|---|");
             for (int count : new int[] {rows / 10, rows}) {
-                FollowSpeed.await(() -> status(cache).isProven() && isKept(cache, count - 1) && isKept(cache, rows));
+                FollowSpeed.await(() ->
+                        status(cache).isProven() && checkHitAndLoad(cache, count - 1) && checkHitAndLoad(cache, rows));
                 out.println(measure(table, cache, count, rows));
             }
         }
@@ -50,39 +54,39 @@ public final class LargeUpdate {
         return cache.followStatus().orElseThrow();
     }
 
-    private static boolean isKept(ReadThrough<Integer, String> cache, int id) {
+    private static boolean checkHitAndLoad(ReadThrough<Integer, String> cache, int id) {
         boolean found = cache.peek(id).isFound();
         cache.get(id);
         return found;
     }
 
-    /** Reads until the follower has a proof from after the commit. */
-    private static String measure(PriceTable table, ReadThrough<Integer, String> cache, int count, int unchanged)
+    /** Runs the update, and reads until the cache has confirmed that it has processed the log past the commit. */
+    private static String measure(PriceTable table, ReadThrough<Integer, String> cache, int count, int unchangedId)
             throws InterruptedException {
         Map<String, Long> emptiedBefore = status(cache).emptyings();
         String old = cache.get(count - 1);
-        long began = System.nanoTime();
+        long startNanos = System.nanoTime();
         CompletableFuture<Long> commit = CompletableFuture.supplyAsync(() -> {
-            table.change(0, count);
+            table.updateRows(0, count);
             return System.nanoTime();
         });
-        long lastOld = began;
-        long missed = 0;
-        long heap = 0;
-        long sampledAt = began - SAMPLE_NANOS;
+        long lastStaleAtNanos = startNanos;
+        long missNanos = 0;
+        long maxHeapBytes = 0;
+        long sampledAtNanos = startNanos - SAMPLE_NANOS;
         while (!commit.isDone() || status(cache).proofAge().toNanos() > System.nanoTime() - commit.join()) {
-            long now = System.nanoTime();
-            lastOld = Objects.equals(cache.get(count - 1), old) ? now : lastOld;
-            boolean isHit = isKept(cache, unchanged);
+            long nowNanos = System.nanoTime();
+            lastStaleAtNanos = Objects.equals(cache.get(count - 1), old) ? nowNanos : lastStaleAtNanos;
+            boolean isHit = checkHitAndLoad(cache, unchangedId);
             Thread.sleep(5);
-            missed += isHit ? 0 : System.nanoTime() - now;
-            if (now - sampledAt >= SAMPLE_NANOS) {
+            missNanos += isHit ? 0 : System.nanoTime() - nowNanos;
+            if (nowNanos - sampledAtNanos >= SAMPLE_NANOS) {
                 System.gc();
-                heap = Math.max(
-                        heap,
+                maxHeapBytes = Math.max(
+                        maxHeapBytes,
                         Runtime.getRuntime().totalMemory()
                                 - Runtime.getRuntime().freeMemory());
-                sampledAt = System.nanoTime();
+                sampledAtNanos = System.nanoTime();
             }
         }
         List<String> causes = new ArrayList<>();
@@ -96,10 +100,10 @@ public final class LargeUpdate {
                 Locale.ROOT,
                 "| %,d | %.1f | %.2f | %.2f | %s | %d |",
                 count,
-                (commit.join() - began) / 1e9,
-                Math.max(0, lastOld - commit.join()) / 1e9,
-                missed / 1e9,
+                (commit.join() - startNanos) / 1e9,
+                Math.max(0, lastStaleAtNanos - commit.join()) / 1e9,
+                missNanos / 1e9,
                 causes.isEmpty() ? "nothing" : String.join(", ", causes),
-                heap >> 20);
+                maxHeapBytes >> 20);
     }
 }

@@ -17,9 +17,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Latency of blocking calls at a {@link FixedRate}, through Lockstep, Lettuce, Redisson and Jedis, against one server.
- *
- * <p>Prints a Markdown table for each rate. The clients take {@link Turns}.
+ * Benchmarks the latency of blocking calls at a fixed rate, through Lockstep, Lettuce, Redisson and Jedis, against one server. The clients
+ * alternate in short rounds. Prints a Markdown table for each rate.
  */
 public final class Latency {
     private static final int THREADS = 16;
@@ -45,16 +44,20 @@ public final class Latency {
         Servers servers = new Servers(0, 0);
         try (LocalDeployment deployment = servers.start();
                 Lockstep cache = Servers.connect(deployment);
-                OtherClients peers = servers.peers(deployment)) {
+                OtherClients peers = servers.connectOtherClients(deployment)) {
             out.println("GET and SET in turn from " + THREADS + " threads, values of 100 bytes, 10,000 keys; "
-                    + deployment.serverVersion() + ", " + servers + "; " + options.rounds() + ".");
+                    + deployment.serverVersion() + ", " + servers + "; " + options.describeRounds() + ".");
             List<Contender> contenders = peers.withLockstep(cache);
             Keys.fill(contenders.get(0).calls().apply(1));
             warmUp(contenders);
             int only = options.number("--rate");
             for (int rate : only == 0 ? List.of(1_000, 10_000) : List.of(only)) {
                 Map<String, List<double[]>> rounds = new LinkedHashMap<>();
-                Turns.take(contenders, options.number("--warmups"), options.number("--rounds"), one -> round(one, rate))
+                InterleavedRounds.run(
+                                contenders,
+                                options.number("--warmups"),
+                                options.number("--rounds"),
+                                client -> round(client, rate))
                         .forEach((contender, latencies) -> rounds.put(contender.name(), latencies));
                 out.print("\n" + new LatencyTable(rate, rounds).markdown());
             }
@@ -67,11 +70,11 @@ public final class Latency {
     private void warmUp(List<Contender> contenders) throws InterruptedException, IOException {
         RoundRunner load = new RoundRunner(options.number("--millis"));
         LoadShape shape = new LoadShape("the warm-up", THREADS, 1, 1);
-        Turns.take(
+        InterleavedRounds.run(
                 contenders,
                 2 * options.number("--warmups"),
                 0,
-                one -> load.run(one, shape).figures());
+                client -> load.run(client, shape).figures());
     }
 
     private double[] round(Contender contender, int rate) throws InterruptedException {
@@ -79,7 +82,7 @@ public final class Latency {
         FixedRate schedule = new FixedRate(rate, count, System::nanoTime, LockSupport::parkNanos);
         Callable<Object> thread = Executors.callable(() -> {
             try (Calls calls = contender.calls().apply(1)) {
-                schedule.work(i -> CallingThread.call(calls, Keys.any(ThreadLocalRandom.current()), i % 2 == 1));
+                schedule.work(i -> CallingThread.call(calls, Keys.randomKey(ThreadLocalRandom.current()), i % 2 == 1));
             }
         });
         try {
@@ -89,6 +92,6 @@ public final class Latency {
         } catch (ExecutionException e) {
             throw new IllegalStateException(contender.name() + " failed at " + rate + " calls/s", e);
         }
-        return schedule.micros();
+        return schedule.latenciesMicros();
     }
 }

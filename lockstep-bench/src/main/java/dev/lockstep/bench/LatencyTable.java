@@ -15,11 +15,11 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
     private static final List<Integer> PER_MILLE = List.of(500, 990, 999);
 
     /** A client has not kept up in a round if the last call ends later than due by more than this share of the round. */
-    private static final double BEHIND = 0.05;
+    private static final double MAX_LATENESS_SHARE = 0.05;
 
     /** The percentiles cover all rounds together, because one round has too few calls for 99.9%. */
     String markdown() {
-        List<double[]> ours = rounds.values().iterator().next();
+        List<double[]> lockstepRounds = rounds.values().iterator().next();
         StringBuilder text = new StringBuilder(format("| %,d calls/s |", perSecond))
                 .append(" median, µs | ratio | 99%, µs | ratio | 99.9%, µs | ratio |\n|---|---|---|---|---|---|---|\n");
         StringBuilder behind = new StringBuilder();
@@ -28,10 +28,12 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
             List<double[]> latencies = client.getValue();
             text.append("| ").append(client.getKey()).append(" |");
             for (int perMille : PER_MILLE) {
-                double figure = ofAll(latencies, perMille);
-                Ratios ratios = Ratios.of(ofEach(ours, perMille), ofEach(latencies, perMille));
+                double figure = overallPercentile(latencies, perMille);
+                Ratios ratios = Ratios.of(
+                        percentilePerRound(lockstepRounds, perMille), percentilePerRound(latencies, perMille));
                 text.append(format(
-                        " %,.0f | %s |", figure, first ? "" : ratios.withRange(ofAll(ours, perMille) / figure)));
+                        " %,.0f | %s |",
+                        figure, first ? "" : ratios.withRange(overallPercentile(lockstepRounds, perMille) / figure)));
             }
             text.append('\n');
             first = false;
@@ -41,7 +43,7 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
                         format(" **%s did not keep up** in %d of %d rounds.", client.getKey(), late, latencies.size()));
             }
         }
-        int calls = ours.stream().mapToInt(round -> round.length).sum();
+        int calls = lockstepRounds.stream().mapToInt(round -> round.length).sum();
         return text
                 + format(
                         "\nEach client made %,d calls, so %,d of them lie above its 99.9%% figure.",
@@ -50,14 +52,14 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
     }
 
     private boolean isBehind(double[] round) {
-        return round[round.length - 1] > BEHIND * round.length * 1e6 / perSecond;
+        return round[round.length - 1] > MAX_LATENESS_SHARE * round.length * 1e6 / perSecond;
     }
 
-    private static double ofAll(List<double[]> rounds, int perMille) {
+    private static double overallPercentile(List<double[]> rounds, int perMille) {
         return percentile(rounds.stream().flatMapToDouble(Arrays::stream), perMille);
     }
 
-    private static List<Double> ofEach(List<double[]> rounds, int perMille) {
+    private static List<Double> percentilePerRound(List<double[]> rounds, int perMille) {
         return rounds.stream()
                 .map(round -> percentile(Arrays.stream(round), perMille))
                 .toList();

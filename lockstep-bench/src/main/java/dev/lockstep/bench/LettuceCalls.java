@@ -40,13 +40,13 @@ record LettuceCalls(RedisClusterCommands<String, String> sync, RedisClusterAsync
     }
 
     @Override
-    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        async.get(key).whenComplete(whenAnswered);
+    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+        async.get(key).whenComplete(callback);
     }
 
     @Override
     public void set(
-            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        async.set(key, value).whenComplete(whenAnswered);
+            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+        async.set(key, value).whenComplete(callback);
     }
 }

@@ -23,7 +23,7 @@ record LoadShape(String name, int threads, int window, int keys, int writeEvery)
             new LoadShape("1 thread, 256 in flight", 1, 256, 1),
             BUSIEST);
 
-    private static final List<LoadShape> OVER_SLOTS = List.of(
+    private static final List<LoadShape> MULTI_SLOT = List.of(
             new LoadShape("1 thread, MGET of 100 keys", 1, 1, 100),
             new LoadShape("8 threads, MGET of 100 keys", 8, 1, 100));
 
@@ -42,10 +42,10 @@ record LoadShape(String name, int threads, int window, int keys, int writeEvery)
      *
      * @param only the number of a single load, from 1; 0 for all
      */
-    static List<LoadShape> on(Servers servers, int only) {
+    static List<LoadShape> forServers(Servers servers, int only) {
         List<LoadShape> shapes = new ArrayList<>(ALL);
-        if (servers.cluster()) {
-            shapes.addAll(OVER_SLOTS);
+        if (servers.isCluster()) {
+            shapes.addAll(MULTI_SLOT);
         }
         return only == 0 ? shapes : List.of(shapes.get(Math.min(only, shapes.size()) - 1));
     }

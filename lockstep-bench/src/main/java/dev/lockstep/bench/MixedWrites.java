@@ -12,15 +12,15 @@ import java.util.SplittableRandom;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Sends mixed writes to one server at an even rate, and increments a mark key at intervals. One thread writes, and another one reads
- * the replies.
+ * Sends mixed writes to one server at an even rate. It also increments a marker key at intervals, whose value shows how far a copy has got.
+ * One thread writes, and another one reads the replies.
  */
 final class MixedWrites implements AutoCloseable {
 
-    static final String MARK = "mark";
+    static final String MARKER_KEY = "mark";
 
     private static final long PAUSE_NANOS = 2_000_000;
-    private static final int VALUE = 50;
+    private static final int VALUE_BYTES = 50;
 
     private final int keys;
     private final Socket socket;
@@ -36,15 +36,15 @@ final class MixedWrites implements AutoCloseable {
         this.socket = new Socket(InetAddress.getLoopbackAddress(), port);
         socket.setTcpNoDelay(true);
         this.out = socket.getOutputStream();
-        this.replies = new Thread(this::takeReplies, "bench-replies");
+        this.replies = new Thread(this::discardReplies, "bench-replies");
         replies.setDaemon(true);
         replies.start();
     }
 
-    private void takeReplies() {
-        byte[] some = new byte[1 << 16];
+    private void discardReplies() {
+        byte[] buffer = new byte[1 << 16];
         try (InputStream in = socket.getInputStream()) {
-            while (in.read(some) >= 0) {
+            while (in.read(buffer) >= 0) {
                 // discard the replies: the server counts failed commands
             }
         } catch (IOException closed) {
@@ -54,21 +54,23 @@ final class MixedWrites implements AutoCloseable {
 
     /**
      * @param rate writes per second
-     * @param marks runs just before each mark is sent, to record its time
+     * @param onMarker runs just before each mark is sent, to record its time
      * @return the number of writes
      */
-    long run(int rate, long nanos, Runnable marks) throws IOException {
+    long run(int rate, long durationNanos, Runnable onMarker) throws IOException {
         long before = writes;
-        long start = System.nanoTime();
-        for (long mark = 0, passed = 0; passed < nanos; passed = System.nanoTime() - start) {
-            long due = (long) (passed / 1e9 * rate);
-            while (writes - before < due && batch.size() < 1 << 16) {
-                add();
+        long startNanos = System.nanoTime();
+        for (long nextMarker = 0, elapsedNanos = 0;
+                elapsedNanos < durationNanos;
+                elapsedNanos = System.nanoTime() - startNanos) {
+            long dueWrites = (long) (elapsedNanos / 1e9 * rate);
+            while (writes - before < dueWrites && batch.size() < 1 << 16) {
+                addRandomWrite();
             }
-            if (passed / MarkTimes.EVERY_NANOS >= mark) {
-                mark = passed / MarkTimes.EVERY_NANOS + 1;
-                marks.run();
-                command("INCR", MARK);
+            if (elapsedNanos / MarkerTimes.INTERVAL_NANOS >= nextMarker) {
+                nextMarker = elapsedNanos / MarkerTimes.INTERVAL_NANOS + 1;
+                onMarker.run();
+                command("INCR", MARKER_KEY);
                 writes++;
             }
             batch.writeTo(out);
@@ -81,20 +83,20 @@ final class MixedWrites implements AutoCloseable {
         return writes - before;
     }
 
-    private void add() {
-        int which = random.nextInt(100);
+    private void addRandomWrite() {
+        int percent = random.nextInt(100);
         String number = Integer.toString(random.nextInt(keys));
-        if (which < 35) {
+        if (percent < 35) {
             command("SET", "string:" + number, value());
-        } else if (which < 45) {
+        } else if (percent < 45) {
             command("SET", "expiring:" + number, value(), "PX", "60000");
-        } else if (which < 60) {
+        } else if (percent < 60) {
             command("INCR", "counter:" + number);
-        } else if (which < 75) {
+        } else if (percent < 75) {
             command("HSET", "hash:" + number, "field " + random.nextInt(10), value());
-        } else if (which < 85) {
+        } else if (percent < 85) {
             command("LPUSH", "list:" + number, value());
-        } else if (which < 98) {
+        } else if (percent < 98) {
             command("ZADD", "zset:" + number, Integer.toString(random.nextInt(1000)), "member " + random.nextInt(10));
         } else {
             command("MULTI");
@@ -108,8 +110,8 @@ final class MixedWrites implements AutoCloseable {
 
     private String value() {
         return Long.toString(random.nextLong() | 1L << 62)
-                .concat("x".repeat(VALUE))
-                .substring(0, VALUE);
+                .concat("x".repeat(VALUE_BYTES))
+                .substring(0, VALUE_BYTES);
     }
 
     private void command(String... words) {

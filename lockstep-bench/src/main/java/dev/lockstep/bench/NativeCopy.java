@@ -9,30 +9,30 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * The full copy that a server makes itself when it becomes a replica.
  *
- * @param load the value of {@code repl-diskless-load}
+ * @param disklessLoad the value of {@code repl-diskless-load}
  */
-record NativeCopy(String name, String load) implements CopyMethod {
+record NativeCopy(String name, String disklessLoad) implements CopyMethod {
 
-    private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
-    private static final long BOUND_NANOS = TimeUnit.MINUTES.toNanos(5);
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+    private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(5);
 
     @Override
     public Cost copy(LocalServer source, LocalServer target) {
-        target.command("CONFIG", "SET", "repl-diskless-load", load);
-        long since = System.nanoTime();
+        target.command("CONFIG", "SET", "repl-diskless-load", disklessLoad);
+        long startNanos = System.nanoTime();
         target.command("REPLICAOF", source.host(), Integer.toString(source.port()));
-        while (!isInStep(target)) {
-            if (System.nanoTime() - since > BOUND_NANOS) {
+        while (!isInSync(target)) {
+            if (System.nanoTime() - startNanos > TIMEOUT_NANOS) {
                 throw new IllegalStateException(target + " is not in step: " + target.logTail(5));
             }
-            LockSupport.parkNanos(LOOK_NANOS);
+            LockSupport.parkNanos(POLL_NANOS);
         }
-        double seconds = (System.nanoTime() - since) / 1e9;
+        double seconds = (System.nanoTime() - startNanos) / 1e9;
         target.command("REPLICAOF", "NO", "ONE");
         return new Cost(seconds, 0, 0);
     }
 
-    private static boolean isInStep(LocalServer target) {
+    private static boolean isInSync(LocalServer target) {
         try {
             InfoText info = new InfoText(String.valueOf(target.command("INFO", "replication")));
             return "up".equals(info.field("master_link_status"));

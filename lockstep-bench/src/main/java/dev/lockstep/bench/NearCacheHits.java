@@ -20,19 +20,19 @@ import org.jspecify.annotations.Nullable;
 import org.redisson.api.RLocalCachedMap;
 
 /**
- * Hits of a near cache beside those of a bare Caffeine cache, and of Redisson's {@link RLocalCachedMap}, with the same entries,
- * in one process.
+ * Benchmarks the hits of a near cache against a bare Caffeine cache and Redisson's {@link RLocalCachedMap}, with the same entries, in one
+ * process.
  *
- * <p>Prints a Markdown table for each pair. Only two caches take {@link Turns} at a time, because the JIT compiler would otherwise see
- * all of them at one call site.
+ * <p>Prints a Markdown table for each pair. Only two caches alternate at a time, because the JIT compiler would otherwise see all of them
+ * at one call site.
  */
 public final class NearCacheHits {
 
     private static final int ENTRIES = 8192;
     private static final List<Options.Spec> OPTIONS = Options.rounds(9, 1_000, 5);
-    private static final List<ResultTable.Column> FIGURES =
+    private static final List<ResultTable.Column> COLUMNS =
             List.of(new ResultTable.Column("hits/s", 0, true), new ResultTable.Column("misses", 0, false));
-    private static final Duration PATIENCE = Duration.ofSeconds(30);
+    private static final Duration FILL_TIMEOUT = Duration.ofSeconds(30);
 
     private final String[] keys = new String[ENTRIES];
     private final Cache<String, String> bySize =
@@ -46,7 +46,7 @@ public final class NearCacheHits {
     private final NearCache<String, String> near;
     private final Options options;
 
-    private record Copies(String name, Function<String, @Nullable String> get) {}
+    private record NamedCache(String name, Function<String, @Nullable String> get) {}
 
     private NearCacheHits(Lockstep cache, NearCache<String, String> near, Options options) {
         this.near = near;
@@ -70,32 +70,32 @@ public final class NearCacheHits {
                 RedissonLocalMaps redisson = new RedissonLocalMaps(redis.primary(), 2 * ENTRIES);
                 Lockstep cache = Lockstep.connect(redis.uri());
                 NearCache<String, String> near = NearCache.over(cache.session(), NearCacheSpec.entries(2 * ENTRIES))) {
-            Results evidence = new Results(
+            Results results = new Results(
                     "near-cache", ENTRIES + " entries in each cache; " + redis.serverVersion(), options, out);
             var hits = new NearCacheHits(cache, near, options);
             hits.fill();
             redisson.fill(hits.keys);
-            List<Copies> others = List.of(
-                    new Copies("Caffeine bounded by size and age", hits.bySizeAndAge::getIfPresent),
-                    new Copies("Caffeine bounded by size", hits.bySize::getIfPresent),
-                    new Copies(RedissonLocalMaps.BY_OBJECT, redisson.byObject()::get),
-                    new Copies(RedissonLocalMaps.IN_CAFFEINE, redisson.inCaffeine()::get));
+            List<NamedCache> others = List.of(
+                    new NamedCache("Caffeine bounded by size and age", hits.bySizeAndAge::getIfPresent),
+                    new NamedCache("Caffeine bounded by size", hits.bySize::getIfPresent),
+                    new NamedCache(RedissonLocalMaps.BY_OBJECT, redisson.byObject()::get),
+                    new NamedCache(RedissonLocalMaps.IN_CAFFEINE, redisson.inCaffeine()::get));
             for (int threads : new int[] {1, 2}) {
-                for (Copies other : others) {
-                    hits.compare(threads, other, evidence);
+                for (NamedCache other : others) {
+                    hits.compare(threads, other, results);
                 }
             }
-            evidence.write();
-            return evidence;
+            results.write();
+            return results;
         }
     }
 
     /** Reads all keys until a pass has no miss. */
     private void fill() {
-        long until = System.nanoTime() + PATIENCE.toNanos();
+        long deadlineNanos = System.nanoTime() + FILL_TIMEOUT.toNanos();
         long before;
         do {
-            if (System.nanoTime() - until > 0) {
+            if (System.nanoTime() - deadlineNanos > 0) {
                 throw new IllegalStateException("The near cache did not fill: " + near.stats());
             }
             before = near.stats().misses();
@@ -103,15 +103,15 @@ public final class NearCacheHits {
         } while (near.stats().misses() > before);
     }
 
-    private void compare(int threads, Copies other, Results evidence) throws InterruptedException, IOException {
-        evidence.compare(
+    private void compare(int threads, NamedCache other, Results results) throws InterruptedException, IOException {
+        results.compare(
                 threads == 1 ? "1 thread" : threads + " threads",
-                FIGURES,
-                List.of(new Copies("near cache", near::get), other),
-                Copies::name,
-                copies -> {
+                COLUMNS,
+                List.of(new NamedCache("near cache", near::get), other),
+                NamedCache::name,
+                candidate -> {
                     long before = near.stats().misses();
-                    double hits = round(threads, copies.get());
+                    double hits = round(threads, candidate.get());
                     return new double[] {hits, near.stats().misses() - before};
                 });
     }
@@ -120,19 +120,20 @@ public final class NearCacheHits {
     private double round(int threads, Function<String, @Nullable String> get) throws InterruptedException {
         AtomicBoolean stop = new AtomicBoolean();
         LongAdder hits = new LongAdder();
-        long start = System.nanoTime();
-        Workers readers = new Workers(threads, number -> hits.add(hit(number * ENTRIES / threads, get, stop)));
+        long startNanos = System.nanoTime();
+        Workers readers =
+                new Workers(threads, number -> hits.add(readUntilStopped(number * ENTRIES / threads, get, stop)));
         Thread.sleep(options.number("--millis"));
         stop.set(true);
         readers.join("A read failed");
-        return hits.sum() * 1e9 / (System.nanoTime() - start);
+        return hits.sum() * 1e9 / (System.nanoTime() - startNanos);
     }
 
-    private long hit(int offset, Function<String, @Nullable String> get, AtomicBoolean stop) {
+    private long readUntilStopped(int offset, Function<String, @Nullable String> get, AtomicBoolean stop) {
         long count = 0;
-        for (int at = offset; !stop.get(); at++) {
-            for (int more = 0; more < 64; more++) {
-                if (get.apply(keys[(at * 64 + more) & (ENTRIES - 1)]) != null) {
+        for (int block = offset; !stop.get(); block++) {
+            for (int i = 0; i < 64; i++) {
+                if (get.apply(keys[(block * 64 + i) & (ENTRIES - 1)]) != null) {
                     count++;
                 }
             }

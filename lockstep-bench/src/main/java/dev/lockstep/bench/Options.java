@@ -22,25 +22,25 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
      * An option that takes a number.
      *
      * @param option its name, such as {@code --rounds}
-     * @param byDefault its default
-     * @param least its lowest value
+     * @param defaultValue its default
+     * @param min its lowest value
      */
-    record Spec(String option, String meaning, int byDefault, int least) {}
+    record Spec(String option, String description, int defaultValue, int min) {}
 
     /** The options that most benchmarks share, and then those of one benchmark. */
-    static List<Spec> rounds(int rounds, int millis, int warmups, Spec... own) {
+    static List<Spec> rounds(int rounds, int millis, int warmups, Spec... additional) {
         List<Spec> all = new ArrayList<>(List.of(
                 new Spec("--rounds", "counted rounds per load and client", rounds, 1),
                 new Spec("--millis", "how long a round takes, in milliseconds", millis, 1),
                 new Spec("--warmups", "rounds before, not counted", warmups, 0)));
-        all.addAll(List.of(own));
+        all.addAll(List.of(additional));
         return all;
     }
 
     /** Reads the command line of {@code benchmark}. On wrong usage it prints the reason, and exits with code 2. */
-    static Options parse(Class<?> benchmark, List<Spec> known, String... arguments) {
+    static Options parse(Class<?> benchmark, List<Spec> specs, String... arguments) {
         try {
-            return read(benchmark, known, arguments);
+            return read(benchmark, specs, arguments);
         } catch (IllegalArgumentException e) {
             System.err.println(e.getMessage());
             System.exit(2);
@@ -49,13 +49,13 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
     }
 
     /** @throws IllegalArgumentException with the mistake and the usage text */
-    static Options read(Class<?> benchmark, List<Spec> known, String... arguments) {
-        String start = "java -cp lockstep-bench/target/lockstep-bench.jar " + benchmark.getName();
+    static Options read(Class<?> benchmark, List<Spec> specs, String... arguments) {
+        String baseCommand = "java -cp lockstep-bench/target/lockstep-bench.jar " + benchmark.getName();
         Map<String, Spec> byName = new LinkedHashMap<>();
         Map<String, Integer> numbers = new LinkedHashMap<>();
-        for (Spec each : known) {
+        for (Spec each : specs) {
             byName.put(each.option(), each);
-            numbers.put(each.option(), each.byDefault());
+            numbers.put(each.option(), each.defaultValue());
         }
         Path out = null;
         for (int i = 0; i < arguments.length; i += 2) {
@@ -65,34 +65,34 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
                 out = Path.of(value);
             } else if (option == null) {
                 throw new IllegalArgumentException(
-                        "Unknown option " + arguments[i] + " " + value + "\n" + usage(start, known));
+                        "Unknown option " + arguments[i] + " " + value + "\n" + usage(baseCommand, specs));
             } else {
-                numbers.put(option.option(), number(option, value, usage(start, known)));
+                numbers.put(option.option(), number(option, value, usage(baseCommand, specs)));
             }
         }
-        String command = arguments.length == 0 ? start : start + " " + String.join(" ", arguments);
+        String command = arguments.length == 0 ? baseCommand : baseCommand + " " + String.join(" ", arguments);
         return new Options(numbers, out, command);
     }
 
     private static int number(Spec option, String text, String usage) {
-        if (!text.matches("0|[1-9][0-9]{0,6}") || Integer.parseInt(text) < option.least()) {
+        if (!text.matches("0|[1-9][0-9]{0,6}") || Integer.parseInt(text) < option.min()) {
             throw new IllegalArgumentException(
-                    option.option() + " expects a number from " + option.least() + ", got " + text + "\n" + usage);
+                    option.option() + " expects a number from " + option.min() + ", got " + text + "\n" + usage);
         }
         return Integer.parseInt(text);
     }
 
-    private static String usage(String start, List<Spec> known) {
-        List<String> lines = new ArrayList<>(List.of("Usage: " + start + " [OPTION VALUE]..."));
-        for (Spec each : known) {
-            lines.add("  %-12s %s (%d)".formatted(each.option() + " N", each.meaning(), each.byDefault()));
+    private static String usage(String baseCommand, List<Spec> specs) {
+        List<String> lines = new ArrayList<>(List.of("Usage: " + baseCommand + " [OPTION VALUE]..."));
+        for (Spec each : specs) {
+            lines.add("  %-12s %s (%d)".formatted(each.option() + " N", each.description(), each.defaultValue()));
         }
         lines.add("  %-12s %s".formatted(OUT + " DIR", "writes the rounds as JSON and a drawing there"));
         return String.join("\n", lines);
     }
 
     /** The number and length of the rounds, in words. */
-    String rounds() {
+    String describeRounds() {
         return number("--rounds") + " rounds"
                 + (numbers.containsKey("--millis") ? " of " + number("--millis") + " ms each" : "");
     }

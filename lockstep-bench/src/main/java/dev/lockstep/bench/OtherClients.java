@@ -26,7 +26,7 @@ import redis.clients.jedis.UnifiedJedis;
  */
 final class OtherClients implements AutoCloseable {
 
-    private static final int MOST_THREADS = 64;
+    private static final int MAX_THREADS = 64;
 
     private final AbstractRedisClient lettuce;
     private final RedissonClient redisson;
@@ -100,8 +100,8 @@ final class OtherClients implements AutoCloseable {
     /** Allows one connection for each calling thread, instead of 8. */
     private static ConnectionPoolConfig pool() {
         var pool = new ConnectionPoolConfig();
-        pool.setMaxTotal(MOST_THREADS);
-        pool.setMaxIdle(MOST_THREADS);
+        pool.setMaxTotal(MAX_THREADS);
+        pool.setMaxIdle(MAX_THREADS);
         return pool;
     }
 

@@ -63,12 +63,12 @@ final class PlainKeyTool implements AutoCloseable {
         }
     }
 
-    private interface Work {
-        void take(PlainKeyTool source, PlainKeyTool target, List<?> keys) throws IOException;
+    private interface PageHandler {
+        void handle(PlainKeyTool source, PlainKeyTool target, List<?> keys) throws IOException;
     }
 
-    private static void scan(String[] ports, Work work) throws IOException {
-        long began = System.currentTimeMillis();
+    private static void scan(String[] ports, PageHandler handler) throws IOException {
+        long startMillis = System.currentTimeMillis();
         try (PlainKeyTool source = new PlainKeyTool(ports[0]);
                 PlainKeyTool target = new PlainKeyTool(ports[1])) {
             String cursor = "0";
@@ -77,10 +77,10 @@ final class PlainKeyTool implements AutoCloseable {
                 source.out.flush();
                 List<?> page = (List<?>) source.read();
                 cursor = new String((byte[]) page.get(0), US_ASCII);
-                work.take(source, target, (List<?>) page.get(1));
+                handler.handle(source, target, (List<?>) page.get(1));
             } while (!cursor.equals("0"));
         }
-        System.out.println(ProcessUsage.since(began));
+        System.out.println(ProcessUsage.since(startMillis));
     }
 
     private void dump(List<?> keys) throws IOException {

@@ -54,15 +54,15 @@ final class PriceTable implements AutoCloseable {
         return pool;
     }
 
-    /** The followed cache of the prices, with the default bound. */
+    /** A cache of the prices that is invalidated from the database's log, with the default staleness bound. */
     static ReadThrough<Integer, String> cache(CachedDatabase database) throws SQLException {
         return database.cache(
                 "prices",
-                (connection, id) -> text(connection, "select price from product where id = " + id),
+                (connection, id) -> queryString(connection, "select price from product where id = " + id),
                 CacheSpec.of(ValueCodec.text()).follow("product(id)"));
     }
 
-    private static String text(Connection connection, String query) throws SQLException {
+    private static String queryString(Connection connection, String query) throws SQLException {
         try (Statement statement = connection.createStatement();
                 ResultSet row = statement.executeQuery(query)) {
             row.next();
@@ -80,25 +80,26 @@ final class PriceTable implements AutoCloseable {
 
     String version() throws SQLException {
         try (Connection connection = pool.getConnection()) {
-            DatabaseMetaData told = connection.getMetaData();
-            return told.getDatabaseProductName() + " "
-                    + told.getDatabaseProductVersion().replaceFirst("[ -].*", "");
+            DatabaseMetaData metadata = connection.getMetaData();
+            return metadata.getDatabaseProductName() + " "
+                    + metadata.getDatabaseProductVersion().replaceFirst("[ -].*", "");
         }
     }
 
     /** Changes the rows from one id to just before another, in one transaction. */
-    void change(int from, int to) {
+    void updateRows(int from, int to) {
         run("update product set price = price + 1 where id >= " + from + " and id < " + to);
     }
 
-    /** Removes what a reader of the log has left when it was killed. Returns false while it is still in use. */
+    /** Drops the replication slots that a killed log reader has left. Returns false while one is still in use. */
     boolean dropSlots() {
         if (server.isMysql()) {
             return true;
         }
         run("select pg_drop_replication_slot(slot_name) from pg_replication_slots where not active");
         try (Connection connection = pool.getConnection()) {
-            return text(connection, "select count(*) from pg_replication_slots").equals("0");
+            return queryString(connection, "select count(*) from pg_replication_slots")
+                    .equals("0");
         } catch (SQLException e) {
             throw new IllegalStateException(e);
         }

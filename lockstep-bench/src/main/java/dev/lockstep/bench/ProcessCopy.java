@@ -18,24 +18,24 @@ import java.util.regex.Pattern;
  */
 record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements CopyMethod {
 
-    private static final long BOUND_MINUTES = 10;
+    private static final long TIMEOUT_MINUTES = 10;
 
     @Override
     public Cost copy(LocalServer source, LocalServer target) throws IOException, InterruptedException {
-        long launchedAt = System.currentTimeMillis();
+        long launchedAtMillis = System.currentTimeMillis();
         Process process = start(main, heapMegabytes, source.port(), target.port());
         try {
             String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            if (!process.waitFor(BOUND_MINUTES, TimeUnit.MINUTES) || process.exitValue() != 0) {
+            if (!process.waitFor(TIMEOUT_MINUTES, TimeUnit.MINUTES) || process.exitValue() != 0) {
                 throw new IllegalStateException(name + " failed: " + output);
             }
-            return ProcessUsage.parse(output).costSince(launchedAt);
+            return ProcessUsage.parse(output).costSince(launchedAtMillis);
         } finally {
             process.destroy(); // so that it removes its folder
         }
     }
 
-    private static List<String> launchersOptions() throws IOException {
+    private static List<String> launcherJvmOptions() throws IOException {
         Path launcher = SyncProcess.checkout().resolve("lockstep-cli/src/main/sh/launch.sh");
         Matcher options = Pattern.compile("for_data=\\(([^)]*)\\)").matcher(Files.readString(launcher));
         if (!options.find()) {
@@ -48,7 +48,7 @@ record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements Cop
     static Process start(Class<?> main, int heapMegabytes, Object... arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(), "-Xmx" + heapMegabytes + "m"));
-        command.addAll(launchersOptions());
+        command.addAll(launcherJvmOptions());
         command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
         for (Object argument : arguments) {
             command.add(argument.toString());

@@ -11,23 +11,27 @@ import java.util.regex.Pattern;
 /**
  * The time and memory that a copying process reports when it ends.
  *
- * @param began when its main method began, in milliseconds since 1970
+ * @param startMillis when its main method began, in milliseconds since 1970
  * @param millis its running time since then
  * @param cpuMillis its CPU time since the start of the process
  * @param peakKilobytes its peak memory
  */
-record ProcessUsage(long began, long millis, long cpuMillis, long peakKilobytes) {
+record ProcessUsage(long startMillis, long millis, long cpuMillis, long peakKilobytes) {
 
     private static final Pattern LINE =
             Pattern.compile("began=(\\d+) millis=(\\d+) cpuMillis=(\\d+) peakKilobytes=(\\d+)");
     private static final Pattern PEAK = Pattern.compile("VmHWM:\\s*(\\d+) kB");
 
-    static ProcessUsage since(long began) throws IOException {
-        long now = System.currentTimeMillis();
-        long cpu =
+    static ProcessUsage since(long startMillis) throws IOException {
+        long nowMillis = System.currentTimeMillis();
+        long cpuNanos =
                 ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getProcessCpuTime();
         Matcher peak = PEAK.matcher(Files.readString(Path.of("/proc/self/status")));
-        return new ProcessUsage(began, now - began, cpu / 1_000_000, peak.find() ? Long.parseLong(peak.group(1)) : 0);
+        return new ProcessUsage(
+                startMillis,
+                nowMillis - startMillis,
+                cpuNanos / 1_000_000,
+                peak.find() ? Long.parseLong(peak.group(1)) : 0);
     }
 
     /** Finds the usage line in the output of a process. */
@@ -45,16 +49,18 @@ record ProcessUsage(long began, long millis, long cpuMillis, long peakKilobytes)
 
     /** From its main method on. */
     CopyMethod.Cost cost() {
-        return costSince(began);
+        return costSince(startMillis);
     }
 
-    /** @param launchedAt when the process was launched, in milliseconds since 1970 */
-    CopyMethod.Cost costSince(long launchedAt) {
-        return new CopyMethod.Cost((began - launchedAt + millis) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
+    /** @param launchedAtMillis when the process was launched, in milliseconds since 1970 */
+    CopyMethod.Cost costSince(long launchedAtMillis) {
+        return new CopyMethod.Cost(
+                (startMillis - launchedAtMillis + millis) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
     }
 
     @Override
     public String toString() {
-        return "began=" + began + " millis=" + millis + " cpuMillis=" + cpuMillis + " peakKilobytes=" + peakKilobytes;
+        return "began=" + startMillis + " millis=" + millis + " cpuMillis=" + cpuMillis + " peakKilobytes="
+                + peakKilobytes;
     }
 }

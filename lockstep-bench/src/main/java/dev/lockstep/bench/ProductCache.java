@@ -12,7 +12,7 @@ import java.sql.SQLException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** One way to cache {@link Products}. */
+/** One benchmarked strategy for caching the rows of the {@link Products} table. */
 record ProductCache(String name, Read read, Write write) {
 
     /** Reads a product's name. */
@@ -38,9 +38,10 @@ record ProductCache(String name, Read read, Write write) {
         return new ProductCache("Lockstep, " + agreement.id(), cache::get, write);
     }
 
+    /** A cache that is invalidated from the database's log, so writers do nothing for it. */
     static ProductCache followed(CachedDatabase database, Products products) throws SQLException {
         ReadThrough<Integer, String> cache = database.cache(
-                "followed", products::load, CacheSpec.of(ValueCodec.text()).follow(products.followed()));
+                "followed", products::load, CacheSpec.of(ValueCodec.text()).follow(products.publishChanges()));
         return new ProductCache("Lockstep, followed", cache::get, id -> products.change(id, transaction -> {}));
     }
 
@@ -52,16 +53,16 @@ record ProductCache(String name, Read read, Write write) {
     static ProductCache cacheAside(
             String client,
             RedisClusterCommands<String, String> redis,
-            RedisClusterAsyncCommands<String, String> later,
+            RedisClusterAsyncCommands<String, String> async,
             Products products) {
         String prefix = client + ":";
         Read read = id -> {
-            String known = redis.get(prefix + id);
-            if (known != null) {
-                return known;
+            String cached = redis.get(prefix + id);
+            if (cached != null) {
+                return cached;
             }
             String loaded = products.load(id);
-            later.set(prefix + id, loaded, SetArgs.Builder.ex(3600));
+            async.set(prefix + id, loaded, SetArgs.Builder.ex(3600));
             return loaded;
         };
         return new ProductCache("cache-aside, through " + client, read, id -> {

@@ -25,7 +25,7 @@ final class Products implements AutoCloseable {
 
     /** A step inside a transaction. */
     interface Step {
-        void take(Connection transaction) throws SQLException;
+        void run(Connection transaction) throws SQLException;
     }
 
     private final Path folder;
@@ -52,8 +52,8 @@ final class Products implements AutoCloseable {
         run("insert into product select id, '" + NAME + "' from generate_series(0, " + (ROWS - 1) + ") id");
     }
 
-    /** Publishes the table, and returns the rule by which a cache follows it. */
-    String followed() throws SQLException {
+    /** Publishes the table for logical replication, and returns the table and key column for a cache that reads that log. */
+    String publishChanges() throws SQLException {
         run("create publication lockstep for table product");
         return "product(id)";
     }
@@ -94,7 +94,7 @@ final class Products implements AutoCloseable {
                 update.setInt(2, id % ROWS);
                 update.executeUpdate();
             }
-            beforeCommit.take(transaction);
+            beforeCommit.run(transaction);
             transaction.commit();
         }
     }
@@ -113,6 +113,6 @@ final class Products implements AutoCloseable {
     public void close() throws IOException {
         pool.close();
         postgres.close();
-        Servers.remove(folder);
+        Servers.deleteRecursively(folder);
     }
 }

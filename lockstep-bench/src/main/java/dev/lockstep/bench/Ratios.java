@@ -8,9 +8,9 @@ import java.util.stream.Stream;
 /** The ratios of two series of figures, round by round, lowest first. Neighbouring rounds see the same machine speed. */
 record Ratios(List<Double> sorted) {
 
-    static Ratios of(List<Double> ours, List<Double> theirs) {
-        return new Ratios(IntStream.range(0, ours.size())
-                .mapToObj(i -> ours.get(i) / theirs.get(i))
+    static Ratios of(List<Double> numerators, List<Double> denominators) {
+        return new Ratios(IntStream.range(0, numerators.size())
+                .mapToObj(i -> numerators.get(i) / denominators.get(i))
                 .sorted()
                 .toList());
     }

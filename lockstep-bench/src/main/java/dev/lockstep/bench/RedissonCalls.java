@@ -31,15 +31,15 @@ record RedissonCalls(RedissonClient redisson) implements Calls {
     }
 
     @Override
-    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        redisson.<String>getBucket(key).getAsync().whenComplete(whenAnswered);
+    public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
+        redisson.<String>getBucket(key).getAsync().whenComplete(callback);
     }
 
     @Override
     public void set(
-            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
+            String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> callback) {
         redisson.<String>getBucket(key)
                 .setAsync(value)
-                .whenComplete((nothing, failure) -> whenAnswered.accept(failure == null ? DONE : null, failure));
+                .whenComplete((nothing, failure) -> callback.accept(failure == null ? DONE : null, failure));
     }
 }

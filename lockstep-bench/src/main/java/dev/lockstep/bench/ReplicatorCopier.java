@@ -21,7 +21,7 @@ import redis.clients.jedis.params.RestoreParams;
  */
 final class ReplicatorCopier {
 
-    private static final int TOGETHER = 1_000;
+    private static final int PIPELINE_SIZE = 1_000;
 
     private final Replicator source;
     private final Pipeline target;
@@ -33,28 +33,28 @@ final class ReplicatorCopier {
     }
 
     public static void main(String... ports) throws IOException {
-        long began = System.currentTimeMillis();
+        long startMillis = System.currentTimeMillis();
         try (Jedis jedis = new Jedis("127.0.0.1", Integer.parseInt(ports[1]), 60_000);
                 Replicator source =
                         new RedisReplicator("127.0.0.1", Integer.parseInt(ports[0]), Configuration.defaultSetting())) {
             source.setRdbVisitor(new DumpRdbVisitor(source));
             ReplicatorCopier copier = new ReplicatorCopier(source, jedis.pipelined());
-            source.addEventListener((replicator, event) -> copier.take(event));
+            source.addEventListener((replicator, event) -> copier.onEvent(event));
             source.open();
-            System.out.println(ProcessUsage.since(began));
+            System.out.println(ProcessUsage.since(startMillis));
         }
     }
 
-    private void take(Event event) {
+    private void onEvent(Event event) {
         if (event instanceof DumpKeyValuePair pair) {
-            Long expires = pair.getExpiredMs();
+            Long expiresAtMillis = pair.getExpiredMs();
             RestoreParams params = RestoreParams.restoreParams().replace();
             sent.add(target.restore(
                     pair.getKey(),
-                    expires == null ? 0 : expires,
+                    expiresAtMillis == null ? 0 : expiresAtMillis,
                     pair.getValue(),
-                    expires == null ? params : params.absTtl()));
-            if (sent.size() == TOGETHER) {
+                    expiresAtMillis == null ? params : params.absTtl()));
+            if (sent.size() == PIPELINE_SIZE) {
                 sync();
             }
         } else if (event instanceof PostRdbSyncEvent) {

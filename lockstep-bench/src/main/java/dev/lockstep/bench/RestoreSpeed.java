@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.FlushMode;
 
-/** Measures how long a backup takes to come back: by Lockstep into a running server, and by a server that starts from its files. */
+/** Benchmarks restoring a backup: by Lockstep into a running server, and by a server that starts from the backup's files. */
 public final class RestoreSpeed {
 
     private static final List<Options.Spec> OPTIONS = List.of(
@@ -26,7 +26,7 @@ public final class RestoreSpeed {
             new Options.Spec("--writes", "after the snapshot", 0, 0),
             new Options.Spec("--heap", "of the process that restores, in MB", 256, 32));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("seconds", 2, true),
             new ResultTable.Column("Lockstep's CPU, s", 2, false),
             new ResultTable.Column("Lockstep's peak memory, MB", 0, false),
@@ -35,26 +35,26 @@ public final class RestoreSpeed {
     private static final int RATE = 50_000;
 
     /** Who reads the backup. */
-    private enum Way {
+    private enum RestoreMethod {
         LOCKSTEP("Lockstep, into a running server"),
         SERVER("The server, at its start");
 
         private final String title;
 
-        Way(String title) {
+        RestoreMethod(String title) {
             this.title = title;
         }
     }
 
     private final Path folder;
     private final int keys;
-    private final int heap;
-    private String marks = "";
+    private final int heapMegabytes;
+    private String expectedMarker = "";
 
     private RestoreSpeed(Path folder, Options options) {
         this.folder = folder;
         this.keys = options.number("--keys");
-        this.heap = options.number("--heap");
+        this.heapMegabytes = options.number("--heap");
     }
 
     public static void main(String... arguments) throws InterruptedException, IOException {
@@ -70,17 +70,22 @@ public final class RestoreSpeed {
             int writes = options.number("--writes");
             speed.backUp(writes);
             LocalServer restarted = starting.primary();
-            speed.handFilesTo(restarted);
-            Results evidence = new Results(
-                    "restore", "Lockstep has a heap of " + speed.heap + " MB; " + target.serverVersion(), options, out);
-            evidence.compare(
+            speed.installFiles(restarted);
+            Results results = new Results(
+                    "restore",
+                    "Lockstep has a heap of " + speed.heapMegabytes + " MB; " + target.serverVersion(),
+                    options,
+                    out);
+            results.compare(
                     String.format(Locale.ROOT, "%,d keys, and %,d later writes", speed.keys, writes),
-                    FIGURES,
-                    List.of(Way.values()),
-                    way -> way.title,
-                    way -> way == Way.LOCKSTEP ? speed.restore(target.primary()) : speed.start(restarted));
-            evidence.write();
-            return evidence;
+                    COLUMNS,
+                    List.of(RestoreMethod.values()),
+                    method -> method.title,
+                    method -> method == RestoreMethod.LOCKSTEP
+                            ? speed.restore(target.primary())
+                            : speed.start(restarted));
+            results.write();
+            return results;
         }
     }
 
@@ -89,21 +94,21 @@ public final class RestoreSpeed {
                 Jedis jedis = Servers.jedis(source.primary());
                 MixedWrites mixed = new MixedWrites(source.primary().port(), 20_000)) {
             CopyData.TOGETHER.fill(jedis, keys);
-            try (BackupProcess backup = BackupProcess.backUp(source.primary().port(), folder, heap)) {
-                backup.awaitMoment();
+            try (BackupProcess backup = BackupProcess.backUp(source.primary().port(), folder, heapMegabytes)) {
+                backup.awaitRestorePoint();
                 mixed.run(RATE, TimeUnit.SECONDS.toNanos(writes) / RATE, () -> {});
-                backup.awaitMoment();
-                marks = Objects.toString(jedis.get(MixedWrites.MARK), "");
-                backup.awaitMoment();
-                backup.end();
+                backup.awaitRestorePoint();
+                expectedMarker = Objects.toString(jedis.get(MixedWrites.MARKER_KEY), "");
+                backup.awaitRestorePoint();
+                backup.finish();
             }
         }
     }
 
-    private void handFilesTo(LocalServer server) throws IOException, InterruptedException {
+    private void installFiles(LocalServer server) throws IOException, InterruptedException {
         Path directory = server.directory();
         server.kill();
-        Servers.remove(directory.resolve("appendonlydir"));
+        Servers.deleteRecursively(directory.resolve("appendonlydir"));
         Path shard = Restore.latest(folder)
                 .into(directory.resolve("restored"), LoadListener.NONE)
                 .get(0)
@@ -112,34 +117,35 @@ public final class RestoreSpeed {
     }
 
     private double[] restore(LocalServer target) throws IOException {
-        double before = Servers.cpuSeconds(target.pid());
+        double cpuBeforeSeconds = Servers.cpuSeconds(target.pid());
         try (Jedis jedis = Servers.jedis(target);
-                BackupProcess restore = BackupProcess.restore(folder, target.port(), heap)) {
-            CopyMethod.Cost cost = restore.end().cost();
-            double cpu = Servers.cpuSeconds(target.pid()) - before;
-            requireAll(jedis);
+                BackupProcess restore = BackupProcess.restore(folder, target.port(), heapMegabytes)) {
+            CopyMethod.Cost cost = restore.finish().cost();
+            double cpuSeconds = Servers.cpuSeconds(target.pid()) - cpuBeforeSeconds;
+            verifyComplete(jedis);
             jedis.flushAll(FlushMode.SYNC);
-            return new double[] {cost.seconds(), cost.cpuSeconds(), cost.peakMegabytes(), cpu};
+            return new double[] {cost.seconds(), cost.cpuSeconds(), cost.peakMegabytes(), cpuSeconds};
         }
     }
 
     private double[] start(LocalServer server) throws InterruptedException {
-        long began = System.nanoTime();
+        long startNanos = System.nanoTime();
         server.restart();
         try (Jedis jedis = Servers.jedis(server)) {
             while (jedis.info("persistence").contains("\nloading:1")) {
                 Thread.sleep(10);
             }
-            double[] figures = {(System.nanoTime() - began) / 1e9, 0, 0, Servers.cpuSeconds(server.pid())};
-            requireAll(jedis);
+            double[] figures = {(System.nanoTime() - startNanos) / 1e9, 0, 0, Servers.cpuSeconds(server.pid())};
+            verifyComplete(jedis);
             return figures;
         } finally {
             server.kill();
         }
     }
 
-    private void requireAll(Jedis server) {
-        if (server.dbSize() < keys || !marks.equals(Objects.toString(server.get(MixedWrites.MARK), ""))) {
+    private void verifyComplete(Jedis server) {
+        if (server.dbSize() < keys
+                || !expectedMarker.equals(Objects.toString(server.get(MixedWrites.MARKER_KEY), ""))) {
             throw new IllegalStateException("A server lacks keys or writes of the backup");
         }
     }

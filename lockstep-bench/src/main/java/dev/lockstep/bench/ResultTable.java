@@ -24,7 +24,7 @@ record ResultTable(String load, List<Column> columns, Map<String, List<double[]>
         }
     }
 
-    String ours() {
+    String lockstepName() {
         return rounds.keySet().iterator().next();
     }
 
@@ -34,7 +34,7 @@ record ResultTable(String load, List<Column> columns, Map<String, List<double[]>
 
     /** Lockstep's figures divided by the contender's. */
     Ratios ratios(String contender, int column) {
-        return Ratios.of(figures(ours(), column), figures(contender, column));
+        return Ratios.of(figures(lockstepName(), column), figures(contender, column));
     }
 
     private List<Double> figures(String contender, int column) {
@@ -58,7 +58,7 @@ record ResultTable(String load, List<Column> columns, Map<String, List<double[]>
                 text.append(' ').append(column.text(median(contender, i))).append(" |");
                 if (column.compared()) {
                     text.append(' ')
-                            .append(contender.equals(ours()) ? "" : ratios(contender, i))
+                            .append(contender.equals(lockstepName()) ? "" : ratios(contender, i))
                             .append(" |");
                 }
             });

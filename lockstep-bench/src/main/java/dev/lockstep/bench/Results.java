@@ -31,22 +31,22 @@ final class Results {
      */
     Results(String name, String setting, Options options, PrintStream out) {
         this.name = name;
-        this.setting = setting + "; " + options.rounds();
+        this.setting = setting + "; " + options.describeRounds();
         this.options = options;
         this.out = out;
         out.println(this.setting + ".");
     }
 
-    /** Lets the contenders, Lockstep first, take turns under one load for the configured rounds, and prints the table. */
+    /** Runs the contenders (Lockstep first) in alternating rounds under one load, and prints the table. */
     <C> void compare(
             String load,
             List<ResultTable.Column> columns,
             List<C> contenders,
             Function<C, String> name,
-            Turns.Play<C> round)
+            InterleavedRounds.Measurement<C> round)
             throws InterruptedException, IOException {
         Map<String, List<double[]>> rounds = new LinkedHashMap<>();
-        Turns.take(contenders, options.number("--warmups"), options.number("--rounds"), round)
+        InterleavedRounds.run(contenders, options.number("--warmups"), options.number("--rounds"), round)
                 .forEach((contender, figures) -> rounds.put(name.apply(contender), figures));
         add(new ResultTable(load, columns, rounds));
     }
@@ -75,7 +75,7 @@ final class Results {
                 JsonMapper.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
         List<Load> loads = tables.stream().map(Load::of).toList();
         Files.writeString(json, mapper.writeValueAsString(new Json(options.command(), setting, loads)) + "\n");
-        Files.writeString(svg, new BarPicture(setting, tables).toString());
+        Files.writeString(svg, new BarChart(setting, tables).toString());
         System.err.println("Written to " + json + " and " + svg);
     }
 

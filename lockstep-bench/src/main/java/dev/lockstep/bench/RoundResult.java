@@ -4,14 +4,14 @@ package dev.lockstep.bench;
  * What one contender did in one round.
  *
  * @param operations the calls that got the right reply
- * @param nanos from the start of the first thread to the end of the last
+ * @param elapsedNanos from the start of the first thread to the end of the last
  * @param clientCpuNanos the CPU time of this whole process during the round
  * @param serverCpuNanos the CPU time of all servers together
  */
-record RoundResult(long operations, long nanos, long clientCpuNanos, long serverCpuNanos) {
+record RoundResult(long operations, long elapsedNanos, long clientCpuNanos, long serverCpuNanos) {
 
     double perSecond() {
-        return operations * 1e9 / nanos;
+        return operations * 1e9 / elapsedNanos;
     }
 
     /** Calls per second, and microseconds of CPU time per call of this process and of the servers. */

@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Runs rounds: one shape of load on one contender for a given time. */
+/** Runs benchmark rounds: one load pattern on one client for a given time. */
 final class RoundRunner {
 
     private final OperatingSystemMXBean process = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
@@ -31,23 +31,24 @@ final class RoundRunner {
             workers.add(worker);
             threads.add(new Thread(worker, "bench-" + i));
         }
-        long serverBefore = serverCpuNanos();
-        long clientBefore = process.getProcessCpuTime();
-        long before = System.nanoTime();
+        long serverBeforeNanos = serverCpuNanos();
+        long clientBeforeNanos = process.getProcessCpuTime();
+        long startNanos = System.nanoTime();
         threads.forEach(Thread::start);
         Thread.sleep(millis);
         running.set(false);
         for (Thread thread : threads) {
             thread.join();
         }
-        long nanos = System.nanoTime() - before;
-        long clientCpuNanos = process.getProcessCpuTime() - clientBefore;
-        long serverCpuNanos = serverCpuNanos() - serverBefore;
-        Throwable why = failure.get();
-        if (why != null) {
-            throw new IllegalStateException(contender.name() + " failed under " + shape.name(), why);
+        long nanos = System.nanoTime() - startNanos;
+        long clientCpuNanos = process.getProcessCpuTime() - clientBeforeNanos;
+        long serverCpuNanos = serverCpuNanos() - serverBeforeNanos;
+        Throwable cause = failure.get();
+        if (cause != null) {
+            throw new IllegalStateException(contender.name() + " failed under " + shape.name(), cause);
         }
-        long answered = workers.stream().mapToLong(CallingThread::answered).sum();
+        long answered =
+                workers.stream().mapToLong(CallingThread::completedCalls).sum();
         return new RoundResult(answered, nanos, clientCpuNanos, serverCpuNanos);
     }
 

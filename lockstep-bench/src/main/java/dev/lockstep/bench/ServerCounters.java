@@ -7,17 +7,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * What a server has counted since it started.
  *
- * @param nanos when the server answered
+ * @param sampledAtNanos when the server answered
  * @param requests how often the server read from a connection; commands that arrived together count once
- * @param infos calls of {@code INFO}; NaN for a sentinel, which does not count them
+ * @param infoCalls calls of {@code INFO}; NaN for a sentinel, which does not count them
  * @param childrenCpuSeconds of the processes that it forked, which write the snapshots
  */
 record ServerCounters(
-        long nanos,
+        long sampledAtNanos,
         long connections,
         double requests,
         double commands,
-        double infos,
+        double infoCalls,
         long forks,
         double cpuSeconds,
         double childrenCpuSeconds) {

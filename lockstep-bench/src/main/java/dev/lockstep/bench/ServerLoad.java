@@ -111,17 +111,17 @@ public final class ServerLoad {
                 client.primary().sync().set(KEY, "written");
                 client.replica().sync().get(KEY);
             }
-            List<Row> rows = count("At rest", servers, clients, millis);
+            List<Row> rows = sampleCounters("At rest", servers, clients, millis);
             primary.kill();
             servers.values().remove(primary);
-            rows.addAll(count("Primary down", servers, clients, millis));
+            rows.addAll(sampleCounters("Primary down", servers, clients, millis));
             return rows;
         } finally {
             connected.forEach(Lockstep::close);
         }
     }
 
-    private static List<Row> count(String situation, Map<String, LocalServer> servers, int clients, int millis)
+    private static List<Row> sampleCounters(String situation, Map<String, LocalServer> servers, int clients, int millis)
             throws InterruptedException {
         Thread.sleep(millis); // until the clients have settled, and their code is compiled
         List<String> names = List.copyOf(servers.keySet());
@@ -134,14 +134,14 @@ public final class ServerLoad {
         for (int i = 0; i < names.size(); i++) {
             ServerCounters from = before.get(i);
             ServerCounters to = after.get(i);
-            double seconds = (to.nanos() - from.nanos()) / 1e9;
+            double seconds = (to.sampledAtNanos() - from.sampledAtNanos()) / 1e9;
             rows.add(new Row(
                     situation,
                     names.get(i),
                     clients,
                     to.connections(),
                     (to.commands() - from.commands()) / seconds,
-                    (to.infos() - from.infos()) / seconds,
+                    (to.infoCalls() - from.infoCalls()) / seconds,
                     100 * (to.cpuSeconds() - from.cpuSeconds()) / seconds));
         }
         return rows;

@@ -14,14 +14,14 @@ import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
 
 /**
- * The deployment that all contenders use.
+ * The layout of a benchmark's local servers, with helpers to start them and connect to them.
  *
  * @param shards of a Redis Cluster; 0 for another deployment
  * @param replicas of each primary; 0 without shards means one server without Sentinel
  */
 record Servers(int shards, int replicas) {
 
-    boolean cluster() {
+    boolean isCluster() {
         return shards > 0;
     }
 
@@ -32,7 +32,7 @@ record Servers(int shards, int replicas) {
 
     LocalDeployment start(Duration roundTrip) {
         LocalRedis plan;
-        if (cluster()) {
+        if (isCluster()) {
             plan = LocalRedis.cluster().shards(shards).replicas(replicas);
         } else if (replicas > 0) {
             plan = LocalRedis.sentinel().replicas(replicas);
@@ -52,7 +52,7 @@ record Servers(int shards, int replicas) {
         return Deployment.parse(servers.uri()).toBuilder().connectTimeout(Duration.ofSeconds(10));
     }
 
-    /** The server at a port, with as much patience. */
+    /** The local server at a port, with long timeouts for the same reason. */
     static Deployment deployment(String port) {
         return Deployment.parse("redis://127.0.0.1:" + port).toBuilder()
                 .connectTimeout(Duration.ofSeconds(10))
@@ -60,7 +60,7 @@ record Servers(int shards, int replicas) {
                 .build();
     }
 
-    static void remove(Path folder) {
+    static void deleteRecursively(Path folder) {
         try (Stream<Path> all = Files.walk(folder)) {
             for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
                 Files.deleteIfExists(path);
@@ -75,8 +75,8 @@ record Servers(int shards, int replicas) {
     }
 
     /** The CPU time of a process in seconds; 0 if no process has this id. */
-    static double cpuSeconds(long process) {
-        return ProcessHandle.of(process)
+    static double cpuSeconds(long pid) {
+        return ProcessHandle.of(pid)
                         .flatMap(handle -> handle.info().totalCpuDuration())
                         .orElse(Duration.ZERO)
                         .toMillis()
@@ -88,18 +88,18 @@ record Servers(int shards, int replicas) {
         return new Jedis(server.host(), server.port(), 60_000);
     }
 
-    OtherClients peers(LocalDeployment started) {
-        return cluster() ? OtherClients.onCluster(started) : OtherClients.onOneShard(started);
+    OtherClients connectOtherClients(LocalDeployment started) {
+        return isCluster() ? OtherClients.onCluster(started) : OtherClients.onOneShard(started);
     }
 
     /** A short name for file names. */
     String kind() {
-        return cluster() ? "cluster-" + replicas : replicas == 0 ? "one-server" : "sentinel";
+        return isCluster() ? "cluster-" + replicas : replicas == 0 ? "one-server" : "sentinel";
     }
 
     @Override
     public String toString() {
-        if (cluster()) {
+        if (isCluster()) {
             return "a cluster of " + shards + " shards with " + replicas + (replicas == 1 ? " replica" : " replicas")
                     + " each";
         }

@@ -13,15 +13,13 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Measures reads from replicas that keep a session's promises, beside plain Lettuce with {@link ReadFrom#REPLICA}, which promises
- * nothing. Nine of ten calls are reads. It also measures the primary's CPU time per call.
- *
- * <p>Prints a Markdown table for each load. The contenders take {@link Turns}.
+ * Benchmarks Lockstep's read-your-writes replica reads against plain Lettuce with {@link ReadFrom#REPLICA}, which may return stale data.
+ * Nine of ten calls are reads. Also measures the primary's CPU time per call. Prints a Markdown table for each load.
  */
 public final class SessionReads {
 
     private static final int WRITE_EVERY = 10;
-    private static final List<ResultTable.Column> FIGURES =
+    private static final List<ResultTable.Column> COLUMNS =
             List.of(new ResultTable.Column("ops/s", 0, true), new ResultTable.Column("primary's CPU, µs/op", 2, true));
 
     private SessionReads() {}
@@ -38,7 +36,7 @@ public final class SessionReads {
                         MasterReplica.connect(client, StringCodec.UTF8, RedisURI.create(redis.uri()))) {
             replicas.setReadFrom(ReadFrom.REPLICA);
             primary.setReadFrom(ReadFrom.MASTER);
-            Results evidence = new Results(
+            Results results = new Results(
                     "session-reads",
                     "GET, every tenth call a SET, values of 100 bytes, 10,000 keys; " + redis.serverVersion() + ", "
                             + servers,
@@ -53,25 +51,25 @@ public final class SessionReads {
             Keys.fill(contenders.get(0).calls().apply(1));
             RoundRunner load = new RoundRunner(options.number("--millis"));
             for (LoadShape shape : LoadShape.ALL) {
-                LoadShape reading = shape.writingEvery(WRITE_EVERY);
-                evidence.compare(
+                LoadShape readHeavy = shape.writingEvery(WRITE_EVERY);
+                results.compare(
                         shape.name(),
-                        FIGURES,
+                        COLUMNS,
                         contenders,
                         Contender::name,
-                        contender -> figures(load, contender, reading, redis.primary()));
+                        contender -> measureRound(load, contender, readHeavy, redis.primary()));
             }
-            evidence.write();
+            results.write();
         } finally {
             client.shutdown();
         }
     }
 
-    private static double[] figures(RoundRunner load, Contender contender, LoadShape shape, LocalServer primary)
+    private static double[] measureRound(RoundRunner load, Contender contender, LoadShape shape, LocalServer primary)
             throws InterruptedException {
-        double before = ServerCounters.of(primary).cpuSeconds();
+        double cpuBeforeSeconds = ServerCounters.of(primary).cpuSeconds();
         RoundResult round = load.run(contender, shape);
-        double cpuMicros = (ServerCounters.of(primary).cpuSeconds() - before) * 1e6;
+        double cpuMicros = (ServerCounters.of(primary).cpuSeconds() - cpuBeforeSeconds) * 1e6;
         return new double[] {round.perSecond(), cpuMicros / round.operations()};
     }
 }

@@ -21,35 +21,36 @@ final class SetLoad implements AutoCloseable {
     /** The primary of each slot of the target. */
     private final LocalServer[] owners = new LocalServer[SLOTS];
 
-    private final int pipeline;
+    private final int pipelineSize;
     private final List<Shard> shards = new ArrayList<>();
 
-    /** @param mark a key of the shard, whose value shows how far the target has come */
-    private record Shard(Socket socket, List<byte[]> pipelines, String mark) {}
+    /** @param markerKey a key of the shard, whose value shows how far the target has come */
+    private record Shard(Socket socket, List<byte[]> pipelines, String markerKey) {}
 
     /**
      * @param keys about how many different ones, in all slots
-     * @param pipeline how many commands go to a shard together
+     * @param pipelineSize how many commands go to a shard together
      */
-    SetLoad(LocalDeployment source, LocalDeployment target, int keys, int valueBytes, int pipeline) throws IOException {
+    SetLoad(LocalDeployment source, LocalDeployment target, int keys, int valueBytes, int pipelineSize)
+            throws IOException {
         List<LocalServer> targets = target.primaries();
         targets.forEach(node -> slotsOf(node, targets.size() > 1).stream().forEach(slot -> owners[slot] = node));
-        this.pipeline = pipeline;
+        this.pipelineSize = pipelineSize;
         String value = "v".repeat(valueBytes);
         List<LocalServer> primaries = source.primaries();
         for (LocalServer primary : primaries) {
             BitSet owned = slotsOf(primary, primaries.size() > 1);
             List<String> names = new ArrayList<>();
-            for (int i = 0; names.size() <= Math.max(pipeline, keys / primaries.size()); i++) {
+            for (int i = 0; names.size() <= Math.max(pipelineSize, keys / primaries.size()); i++) {
                 String name = "key:" + i;
                 if (owned.get(JedisClusterCRC16.getSlot(name))) {
                     names.add(name);
                 }
             }
             List<byte[]> pipelines = new ArrayList<>();
-            for (int first = 1; first + pipeline <= names.size(); first += pipeline) {
+            for (int first = 1; first + pipelineSize <= names.size(); first += pipelineSize) {
                 ByteArrayOutputStream commands = new ByteArrayOutputStream();
-                names.subList(first, first + pipeline)
+                names.subList(first, first + pipelineSize)
                         .forEach(name -> commands.writeBytes(encoded("SET", name, value)));
                 pipelines.add(commands.toByteArray());
             }
@@ -82,29 +83,31 @@ final class SetLoad implements AutoCloseable {
 
     /** @param perSecond 0 for as fast as the source takes them */
     void write(long writes, int perSecond) throws IOException {
-        long begun = System.nanoTime();
-        for (long turn = 0; turn * pipeline < writes; turn++) {
-            long early = perSecond == 0 ? 0 : begun + turn * pipeline * 1_000_000_000L / perSecond - System.nanoTime();
-            if (early > 0) {
-                LockSupport.parkNanos(early);
+        long startNanos = System.nanoTime();
+        for (long batch = 0; batch * pipelineSize < writes; batch++) {
+            long waitNanos = perSecond == 0
+                    ? 0
+                    : startNanos + batch * pipelineSize * 1_000_000_000L / perSecond - System.nanoTime();
+            if (waitNanos > 0) {
+                LockSupport.parkNanos(waitNanos);
             }
-            Shard shard = shards.get((int) (turn % shards.size()));
+            Shard shard = shards.get((int) (batch % shards.size()));
             List<byte[]> pipelines = shard.pipelines();
-            shard.socket().getOutputStream().write(pipelines.get((int) (turn / shards.size() % pipelines.size())));
+            shard.socket().getOutputStream().write(pipelines.get((int) (batch / shards.size() % pipelines.size())));
         }
     }
 
     /** Returns when the target has a write that each shard got after all others. */
     void awaitCopied(SyncProcess sync) throws IOException, InterruptedException {
-        String now = Long.toString(System.nanoTime());
+        String markerValue = Long.toString(System.nanoTime());
         for (Shard shard : shards) {
-            shard.socket().getOutputStream().write(encoded("SET", shard.mark(), now));
+            shard.socket().getOutputStream().write(encoded("SET", shard.markerKey(), markerValue));
         }
 
         for (Shard shard : shards) {
-            try (Jedis jedis = Servers.jedis(owners[JedisClusterCRC16.getSlot(shard.mark())])) {
-                while (!now.equals(jedis.get(shard.mark()))) {
-                    sync.check();
+            try (Jedis jedis = Servers.jedis(owners[JedisClusterCRC16.getSlot(shard.markerKey())])) {
+                while (!markerValue.equals(jedis.get(shard.markerKey()))) {
+                    sync.checkRunning();
                     Thread.sleep(20);
                 }
             }

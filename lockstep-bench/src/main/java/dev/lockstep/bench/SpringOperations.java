@@ -89,18 +89,18 @@ public final class SpringOperations {
     static void run(Options options, PrintStream out) throws IOException, InterruptedException {
         for (Table table : select(tables(options.number("--shards")), options.number("--table"))) {
             try (LocalDeployment servers = start(table.target, options.number("--shards"));
-                    SpringContender ours = new SpringContender(true, properties(table.target, servers));
-                    SpringContender theirs = new SpringContender(false, properties(table.target, servers))) {
+                    SpringContender withLockstep = new SpringContender(true, properties(table.target, servers));
+                    SpringContender withoutLockstep = new SpringContender(false, properties(table.target, servers))) {
                 out.println("| " + table.title
                         + " | Lockstep, µs | Spring Data Redis, µs | Ratio of times |\n|---|---|---|---|");
                 List<SpringWorkload> rows = select(table.rows, options.number("--row"));
-                warmUp(rows.get(0), List.of(ours, theirs), options.number("--jit"));
+                warmUp(rows.get(0), List.of(withLockstep, withoutLockstep), options.number("--jit"));
                 if (table.target == Target.DISTANT) {
                     servers.distance(Duration.ofMillis(1));
                 }
                 for (SpringWorkload row : rows) {
                     servers.flushAll();
-                    out.println(measure(row, ours, theirs, options));
+                    out.println(measure(row, withLockstep, withoutLockstep, options));
                 }
                 out.println();
             }
@@ -163,18 +163,19 @@ public final class SpringOperations {
     /** Two cores take this long to compile Spring, Lettuce and Netty. */
     private static void warmUp(SpringWorkload row, List<SpringContender> sides, int seconds)
             throws IOException, InterruptedException {
-        Turns.take(sides.stream().map(row.setUp()).toList(), 10 * seconds, 0, operation ->
-                new double[] {microsEach(operation, TimeUnit.MILLISECONDS.toNanos(100))});
+        InterleavedRounds.run(sides.stream().map(row.setUp()).toList(), 10 * seconds, 0, operation ->
+                new double[] {microsPerOperation(operation, TimeUnit.MILLISECONDS.toNanos(100))});
     }
 
-    private static String measure(SpringWorkload row, SpringContender ours, SpringContender theirs, Options options)
+    private static String measure(
+            SpringWorkload row, SpringContender withLockstep, SpringContender withoutLockstep, Options options)
             throws IOException, InterruptedException {
         List<SpringWorkload.Operation> operations =
-                List.of(row.setUp().apply(ours), row.setUp().apply(theirs));
+                List.of(row.setUp().apply(withLockstep), row.setUp().apply(withoutLockstep));
         long nanos = TimeUnit.MILLISECONDS.toNanos(options.number("--millis"));
-        List<List<Double>> micros = Turns.take(
+        List<List<Double>> micros = InterleavedRounds.run(
                         operations, options.number("--warmups"), options.number("--rounds"), operation ->
-                                new double[] {microsEach(operation, nanos)})
+                                new double[] {microsPerOperation(operation, nanos)})
                 .values()
                 .stream()
                 .map(rounds -> rounds.stream().map(round -> round[0]).toList())
@@ -188,18 +189,18 @@ public final class SpringOperations {
                 Ratios.of(micros.get(0), micros.get(1)));
     }
 
-    private static double microsEach(SpringWorkload.Operation operation, long nanos)
+    private static double microsPerOperation(SpringWorkload.Operation operation, long nanos)
             throws IOException, InterruptedException {
-        long start = System.nanoTime();
+        long startNanos = System.nanoTime();
         for (int count = 1; ; count++) {
             try {
                 operation.run();
             } catch (ExecutionException e) {
                 throw new IllegalStateException(e);
             }
-            long elapsed = System.nanoTime() - start;
-            if (elapsed >= nanos) {
-                return elapsed / 1e3 / count;
+            long elapsedNanos = System.nanoTime() - startNanos;
+            if (elapsedNanos >= nanos) {
+                return elapsedNanos / 1e3 / count;
             }
         }
     }

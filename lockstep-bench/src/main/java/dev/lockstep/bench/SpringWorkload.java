@@ -28,9 +28,9 @@ import org.springframework.data.redis.core.ZSetOperations.TypedTuple;
 import org.springframework.data.redis.core.script.RedisScript;
 
 /**
- * Something that an application does with Spring Data Redis.
+ * One benchmarked operation of a Spring Data Redis application.
  *
- * @param setUp writes the data that the operation needs
+ * @param setUp writes the data that the operation needs, and returns the operation
  */
 record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
 
@@ -42,10 +42,10 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
     private static final String KEY = "key";
 
     private static SpringWorkload of(String format, int size, Function<StringRedisTemplate, Operation> setUp) {
-        return new SpringWorkload(sized(format, size), application -> setUp.apply(application.redis));
+        return new SpringWorkload(formatName(format, size), application -> setUp.apply(application.redis));
     }
 
-    private static String sized(String format, int size) {
+    private static String formatName(String format, int size) {
         return String.format(Locale.ROOT, format, size);
     }
 
@@ -72,7 +72,7 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
 
     /** Each takes 20 jobs from a full queue, and spends up to 20 ms on one. */
     static SpringWorkload workers(int count) {
-        return new SpringWorkload(sized("%,d `BLPOP` workers", count), application -> {
+        return new SpringWorkload(formatName("%,d `BLPOP` workers", count), application -> {
             var lists = application.redis.opsForList();
             List<Callable<Integer>> workers = IntStream.range(0, count)
                     .<Callable<Integer>>mapToObj(worker -> () -> {

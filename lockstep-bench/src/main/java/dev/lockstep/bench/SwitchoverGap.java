@@ -30,15 +30,15 @@ public final class SwitchoverGap {
     private static final Duration TIMEOUT = Duration.ofSeconds(40);
 
     /** Primaries vote for a replica of the same primary only once in twice the node timeout, which is 1 s here. */
-    private static final Duration VOTES_AGAIN = Duration.ofMillis(2_500);
+    private static final Duration ELECTION_COOLDOWN = Duration.ofMillis(2_500);
 
     private final LocalDeployment redis;
     private final Lockstep cache;
     private final boolean cluster;
     private final Set<String> acknowledged = ConcurrentHashMap.newKeySet();
     private final AtomicInteger failed = new AtomicInteger();
-    private final AtomicLong lastAt = new AtomicLong();
-    private final AtomicLong longestNanos = new AtomicLong();
+    private final AtomicLong lastAckNanos = new AtomicLong();
+    private final AtomicLong maxGapNanos = new AtomicLong();
     private final List<Long> gapsMillis = new ArrayList<>();
     private volatile boolean stop;
 
@@ -67,13 +67,13 @@ public final class SwitchoverGap {
         Workers callers = new Workers(CALLERS, caller -> write(caller + ":"));
         try {
             for (int i = 1; i <= switchovers; i++) {
-                once(i);
+                measureSwitchover(i);
             }
         } finally {
             stop = true;
         }
         callers.join("A caller failed");
-        summary();
+        printSummary();
     }
 
     private void write(String prefix) {
@@ -82,9 +82,9 @@ public final class SwitchoverGap {
             try {
                 cache.primary().sync().sadd(KEY, value);
                 acknowledged.add(value);
-                long now = System.nanoTime();
-                long gap = now - lastAt.getAndSet(now);
-                longestNanos.accumulateAndGet(gap, Math::max);
+                long nowNanos = System.nanoTime();
+                long gapNanos = nowNanos - lastAckNanos.getAndSet(nowNanos);
+                maxGapNanos.accumulateAndGet(gapNanos, Math::max);
             } catch (RuntimeException e) {
                 System.err.println("  " + e.getMessage());
                 failed.incrementAndGet();
@@ -92,12 +92,12 @@ public final class SwitchoverGap {
         }
     }
 
-    private void once(int number) {
+    private void measureSwitchover(int number) {
         awaitWrites(1000);
         if (cluster) {
-            LockSupport.parkNanos(VOTES_AGAIN.toNanos());
+            LockSupport.parkNanos(ELECTION_COOLDOWN.toNanos());
         }
-        longestNanos.set(0);
+        maxGapNanos.set(0);
         Switchover done;
         if (cluster) {
             LocalServer replica = replica();
@@ -106,8 +106,8 @@ public final class SwitchoverGap {
             done = cache.switchover();
         }
         awaitWrites(1000);
-        long gap = longestNanos.get() / 1_000_000;
-        gapsMillis.add(gap);
+        long gapMillis = maxGapNanos.get() / 1_000_000;
+        gapsMillis.add(gapMillis);
         System.err.printf(
                 Locale.ROOT,
                 "switchover %2d: %s -> %s, no write taken for %4d ms, none answered for %4d ms %s%n",
@@ -115,7 +115,7 @@ public final class SwitchoverGap {
                 done.from(),
                 done.to(),
                 done.writeGap().toMillis(),
-                gap,
+                gapMillis,
                 done.remarks().isEmpty() ? "" : done.remarks());
     }
 
@@ -135,16 +135,16 @@ public final class SwitchoverGap {
     }
 
     private void await(String problem, BooleanSupplier done) {
-        long until = System.nanoTime() + TIMEOUT.toNanos();
+        long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
         while (!done.getAsBoolean()) {
-            if (System.nanoTime() - until > 0) {
+            if (System.nanoTime() - deadlineNanos > 0) {
                 throw new IllegalStateException(problem + ": " + cache.topology());
             }
             LockSupport.parkNanos(5_000_000);
         }
     }
 
-    private void summary() {
+    private void printSummary() {
         Set<String> lost = ConcurrentHashMap.newKeySet();
         lost.addAll(acknowledged);
         lost.removeAll(cache.primary().sync().smembers(KEY));

@@ -26,7 +26,7 @@ public final class SyncLag {
             new Options.Spec("--rate", "writes per second; 0 for 10,000 to 100,000", 0, 0),
             new Options.Spec("--heap", "of the process that copies, in MB", 256, 32));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("writes/s applied", 0, false),
             new ResultTable.Column("lag p50, ms", 1, false),
             new ResultTable.Column("p99, ms", 1, false),
@@ -35,15 +35,15 @@ public final class SyncLag {
             new ResultTable.Column("server's CPU, %", 0, false),
             new ResultTable.Column("copier's CPU, %", 0, false));
 
-    private static final long BOUND_NANOS = TimeUnit.MINUTES.toNanos(2);
+    private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(2);
 
     private final LocalDeployment source;
     private final MixedWrites writes;
-    private final MarkTimes marks = new MarkTimes();
+    private final MarkerTimes markers = new MarkerTimes();
     private final List<Follower> followers = new ArrayList<>();
 
     /** A copy of the source, with the process ids of its server and of its copier. A replica has no copier: its id is 0. */
-    private record Follower(String name, LagWatch watch, long server, long process) {}
+    private record Follower(String name, LagMonitor monitor, long serverPid, long copierPid) {}
 
     private SyncLag(LocalDeployment source) throws IOException {
         this.source = source;
@@ -60,7 +60,7 @@ public final class SyncLag {
         try (LocalDeployment source = servers.start();
                 LocalDeployment replica = servers.start();
                 LocalDeployment target = servers.start()) {
-            Results evidence = new Results(
+            Results results = new Results(
                     "sync-lag",
                     "The copying process has a heap of " + options.number("--heap") + " MB; " + source.serverVersion(),
                     options,
@@ -72,32 +72,33 @@ public final class SyncLag {
                             Integer.toString(source.primary().port()));
             SyncProcess.prepare();
             SyncLag lag = new SyncLag(source);
-            try (SyncProcess copier = SyncProcess.live(source, target, "-Xmx" + options.number("--heap") + "m")) {
-                lag.follow("Lockstep", target.primary(), copier.pid());
-                lag.follow("REPLICAOF", replica.dataNodes().get(0), 0);
+            try (SyncProcess copier =
+                    SyncProcess.startAndAwaitLive(source, target, "-Xmx" + options.number("--heap") + "m")) {
+                lag.addFollower("Lockstep", target.primary(), copier.pid());
+                lag.addFollower("REPLICAOF", replica.dataNodes().get(0), 0);
                 int only = options.number("--rate");
                 List<Integer> rates = only > 0 ? List.of(only) : List.of(10_000, 25_000, 50_000, 75_000, 100_000);
                 for (int i = 0; i < options.number("--warmups"); i++) {
                     lag.round(rates.get(0), options.number("--millis"));
                 }
                 for (int rate : rates) {
-                    evidence.add(lag.measure(rate, options));
+                    results.add(lag.measure(rate, options));
                 }
                 out.printf("%nThe copying process used at most %.0f MB of memory.%n", copier.peakMegabytes());
             } finally {
                 lag.writes.close();
                 for (Follower follower : lag.followers) {
-                    follower.watch().end();
+                    follower.monitor().stop();
                 }
             }
-            evidence.write();
-            return evidence;
+            results.write();
+            return results;
         }
     }
 
-    private void follow(String name, LocalServer server, long process) {
-        LagWatch watch = new LagWatch(server.port(), marks);
-        followers.add(new Follower(name, watch, server.pid(), process));
+    private void addFollower(String name, LocalServer server, long copierPid) {
+        LagMonitor monitor = new LagMonitor(server.port(), markers);
+        followers.add(new Follower(name, monitor, server.pid(), copierPid));
     }
 
     private ResultTable measure(int rate, Options options) throws IOException {
@@ -107,46 +108,52 @@ public final class SyncLag {
                     .forEach((name, figures) -> rounds.computeIfAbsent(name, any -> new ArrayList<>())
                             .add(figures));
         }
-        return new ResultTable(String.format(java.util.Locale.ROOT, "%,d writes/s", rate), FIGURES, rounds);
+        return new ResultTable(String.format(java.util.Locale.ROOT, "%,d writes/s", rate), COLUMNS, rounds);
     }
 
     private Map<String, double[]> round(int rate, int millis) throws IOException {
-        followers.forEach(follower -> follower.watch().take());
-        Map<Long, Double> cpu = new LinkedHashMap<>();
+        followers.forEach(follower -> follower.monitor().getAndReset());
+        Map<Long, Double> initialCpuSeconds = new LinkedHashMap<>();
         for (Follower follower : followers) {
-            cpu.put(follower.server(), Servers.cpuSeconds(follower.server()));
-            cpu.put(follower.process(), Servers.cpuSeconds(follower.process()));
+            initialCpuSeconds.put(follower.serverPid(), Servers.cpuSeconds(follower.serverPid()));
+            initialCpuSeconds.put(follower.copierPid(), Servers.cpuSeconds(follower.copierPid()));
         }
-        long begun = System.nanoTime();
-        long written = writes.run(rate, TimeUnit.MILLISECONDS.toNanos(millis), marks::written);
-        long ended = System.nanoTime();
-        long last = marks.count();
-        long[] held = new long[followers.size()];
-        for (int left = held.length; left > 0; ) {
+        long startNanos = System.nanoTime();
+        long written = writes.run(rate, TimeUnit.MILLISECONDS.toNanos(millis), markers::recordWrite);
+        long writesEndedAtNanos = System.nanoTime();
+        long lastMarker = markers.count();
+        long[] caughtUpAtNanos = new long[followers.size()];
+        for (int remaining = caughtUpAtNanos.length; remaining > 0; ) {
             LockSupport.parkNanos(500_000);
-            for (int i = 0; i < held.length; i++) {
-                if (held[i] == 0 && followers.get(i).watch().seen() >= last) {
-                    held[i] = System.nanoTime();
-                    left--;
+            for (int i = 0; i < caughtUpAtNanos.length; i++) {
+                if (caughtUpAtNanos[i] == 0 && followers.get(i).monitor().lastSeenMarker() >= lastMarker) {
+                    caughtUpAtNanos[i] = System.nanoTime();
+                    remaining--;
                 }
             }
-            if (System.nanoTime() - ended > BOUND_NANOS) {
+            if (System.nanoTime() - writesEndedAtNanos > TIMEOUT_NANOS) {
                 throw new IllegalStateException("The last writes have not come: " + source);
             }
         }
-        double seconds = (System.nanoTime() - begun) / 1e9;
+        double seconds = (System.nanoTime() - startNanos) / 1e9;
         Map<String, double[]> figures = new LinkedHashMap<>();
-        for (int i = 0; i < held.length; i++) {
+        for (int i = 0; i < caughtUpAtNanos.length; i++) {
             Follower follower = followers.get(i);
-            Histogram lags = follower.watch().take();
+            Histogram lags = follower.monitor().getAndReset();
             figures.put(follower.name(), new double[] {
-                written * 1e9 / (held[i] - begun),
+                written * 1e9 / (caughtUpAtNanos[i] - startNanos),
                 lags.getValueAtPercentile(50) / 1e6,
                 lags.getValueAtPercentile(99) / 1e6,
                 lags.getMaxValue() / 1e6,
-                (held[i] - ended) / 1e6,
-                100 * (Servers.cpuSeconds(follower.server()) - cpu.getOrDefault(follower.server(), 0.0)) / seconds,
-                100 * (Servers.cpuSeconds(follower.process()) - cpu.getOrDefault(follower.process(), 0.0)) / seconds
+                (caughtUpAtNanos[i] - writesEndedAtNanos) / 1e6,
+                100
+                        * (Servers.cpuSeconds(follower.serverPid())
+                                - initialCpuSeconds.getOrDefault(follower.serverPid(), 0.0))
+                        / seconds,
+                100
+                        * (Servers.cpuSeconds(follower.copierPid())
+                                - initialCpuSeconds.getOrDefault(follower.copierPid(), 0.0))
+                        / seconds
             });
         }
         return figures;

@@ -17,40 +17,41 @@ import java.util.stream.Stream;
 /** {@code lockstep sync}, started as a user starts it: by the launcher of this checkout, or by the one that {@code LOCKSTEP} names. */
 final class SyncProcess implements AutoCloseable {
 
-    private static final long BOUND_NANOS = TimeUnit.MINUTES.toNanos(10);
-    private static final long LOOK_MILLIS = 50;
+    private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(10);
+    private static final long POLL_MILLIS = 50;
     private static final Pattern PEAK = Pattern.compile("VmHWM:\\s*(\\d+) kB");
 
     /** Linux counts processor time in hundredths of a second. */
-    private static final double TICKS = 100;
+    private static final double TICKS_PER_SECOND = 100;
 
     private final Path folder = Files.createTempDirectory("lockstep-bench");
     private final Path log = folder.resolve("log");
-    private final long startedAt = System.nanoTime();
+    private final long startedAtNanos = System.nanoTime();
     private final Process process;
 
-    /** @param java options of the JVM, beside the launcher's */
-    SyncProcess(String source, String target, String java, String... more) throws IOException {
-        this("sync", source, target, java, List.of(more));
+    /** @param jvmOptions options of the JVM, beside the launcher's */
+    SyncProcess(String source, String target, String jvmOptions, String... extraArguments) throws IOException {
+        this("sync", source, target, jvmOptions, List.of(extraArguments));
     }
 
     /** @param name {@code sync} or {@code verify} */
-    SyncProcess(String name, String source, String target, String java, List<String> more) throws IOException {
+    SyncProcess(String name, String source, String target, String jvmOptions, List<String> extraArguments)
+            throws IOException {
         List<String> command = new ArrayList<>(List.of(launcher(), name, "--from", source, "--to", target));
         if (name.equals("sync")) {
             command.addAll(List.of("--spool", folder.resolve("spool").toString()));
         }
-        command.addAll(more);
+        command.addAll(extraArguments);
         ProcessBuilder builder =
                 new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
-        builder.environment().merge("JDK_JAVA_OPTIONS", java, (given, own) -> given + " " + own);
+        builder.environment().merge("JDK_JAVA_OPTIONS", jvmOptions, (given, own) -> given + " " + own);
         process = builder.start();
     }
 
     /** Returns when all shards are live. */
-    static SyncProcess live(LocalDeployment source, LocalDeployment target, String java)
+    static SyncProcess startAndAwaitLive(LocalDeployment source, LocalDeployment target, String jvmOptions)
             throws IOException, InterruptedException {
-        SyncProcess sync = new SyncProcess(source.uri(), target.uri(), java);
+        SyncProcess sync = new SyncProcess(source.uri(), target.uri(), jvmOptions);
         try {
             sync.awaitLive(source.primaries().size());
             return sync;
@@ -95,14 +96,14 @@ final class SyncProcess implements AutoCloseable {
         while (Files.readAllLines(log).stream()
                 .skip(before)
                 .noneMatch(line -> line.split(": live", -1).length > shards)) {
-            check();
-            Thread.sleep(2 * LOOK_MILLIS);
+            checkRunning();
+            Thread.sleep(2 * POLL_MILLIS);
         }
     }
 
     /** Fails if it has ended, or has run for too long. */
-    void check() throws IOException {
-        if (!process.isAlive() || System.nanoTime() - startedAt > BOUND_NANOS) {
+    void checkRunning() throws IOException {
+        if (!process.isAlive() || System.nanoTime() - startedAtNanos > TIMEOUT_NANOS) {
             throw failure();
         }
     }
@@ -115,17 +116,18 @@ final class SyncProcess implements AutoCloseable {
 
     /** Waits until it has ended by itself. The seconds include the start and the end of the JVM. */
     CopyMethod.Cost awaitEnd() throws IOException, InterruptedException {
-        double cpu = 0;
+        double maxCpuSeconds = 0;
         double peak = 0;
-        while (!process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS) && System.nanoTime() - startedAt < BOUND_NANOS) {
-            cpu = Math.max(cpu, cpuSeconds());
+        while (!process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)
+                && System.nanoTime() - startedAtNanos < TIMEOUT_NANOS) {
+            maxCpuSeconds = Math.max(maxCpuSeconds, cpuSeconds());
             peak = Math.max(peak, peakMegabytes());
         }
-        double seconds = (System.nanoTime() - startedAt) / 1e9;
+        double seconds = (System.nanoTime() - startedAtNanos) / 1e9;
         if (process.isAlive() || process.exitValue() != 0) {
             throw failure();
         }
-        return new CopyMethod.Cost(seconds, cpu, peak);
+        return new CopyMethod.Cost(seconds, maxCpuSeconds, peak);
     }
 
     double cpuSeconds() {
@@ -155,9 +157,10 @@ final class SyncProcess implements AutoCloseable {
                 }
                 int nameEnd = stat.lastIndexOf(')');
                 String[] fields = stat.substring(nameEnd + 2).split(" ", -1);
+                // Fields 11 and 12 after the name are utime and stime.
                 seconds.put(
                         stat.substring(0, nameEnd + 1),
-                        (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS);
+                        (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND);
             }
         }
         return seconds;
@@ -166,6 +169,6 @@ final class SyncProcess implements AutoCloseable {
     @Override
     public void close() {
         process.destroyForcibly().onExit().join();
-        Servers.remove(folder);
+        Servers.deleteRecursively(folder);
     }
 }

@@ -24,7 +24,7 @@ public final class Throughput {
             new Options.Spec("--shards", "shards of a cluster; 0 for none", 0, 0),
             new Options.Spec("--replicas", "of each primary; 0 without shards: one server, no Sentinel", 2, 0));
 
-    private static final List<ResultTable.Column> FIGURES = List.of(
+    private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("ops/s", 0, true),
             new ResultTable.Column("client CPU, µs/op", 1, false),
             new ResultTable.Column("servers' CPU, µs/op", 1, false));
@@ -40,8 +40,8 @@ public final class Throughput {
         Servers servers = new Servers(options.number("--shards"), options.number("--replicas"));
         try (LocalDeployment deployment = servers.start(Duration.ofMillis(options.number("--distance")));
                 Lockstep cache = Servers.connect(deployment);
-                OtherClients peers = servers.peers(deployment)) {
-            Results evidence = new Results(
+                OtherClients peers = servers.connectOtherClients(deployment)) {
+            Results results = new Results(
                     "throughput-" + servers.kind(),
                     "GET and SET in turn, values of 100 bytes, 10,000 keys; " + deployment.serverVersion() + ", "
                             + servers,
@@ -51,23 +51,23 @@ public final class Throughput {
             Keys.fill(contenders.get(0).calls().apply(1));
             RoundRunner load = new RoundRunner(options.number("--millis"));
             // Warm up under the busiest load: with a single caller, the JIT compiler would take minutes.
-            Turns.take(
+            InterleavedRounds.run(
                     contenders,
                     options.number("--warmups"),
                     0,
                     contender -> load.run(contender, LoadShape.BUSIEST).figures());
             List<Contender> withBatches = new ArrayList<>(contenders);
             withBatches.add(1, new Contender("Lockstep, a batch", window -> new BatchCalls(cache.primary(), window)));
-            for (LoadShape shape : LoadShape.on(servers, options.number("--shape"))) {
-                evidence.compare(
+            for (LoadShape shape : LoadShape.forServers(servers, options.number("--shape"))) {
+                results.compare(
                         shape.name(),
-                        FIGURES,
+                        COLUMNS,
                         shape.window() > 1 ? withBatches : contenders,
                         Contender::name,
                         contender -> load.run(contender, shape).figures());
             }
-            evidence.write();
-            return evidence;
+            results.write();
+            return results;
         }
     }
 }

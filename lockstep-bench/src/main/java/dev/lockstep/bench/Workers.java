@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** The threads of one round. They start at once. */
+/** The threads of one benchmark round. They start on construction. */
 final class Workers {
 
     /** What one thread does. The first has the number 0. */
@@ -37,9 +37,9 @@ final class Workers {
         for (Thread thread : threads) {
             thread.join();
         }
-        Throwable why = failure.get();
-        if (why != null) {
-            throw new IllegalStateException(message, why);
+        Throwable cause = failure.get();
+        if (cause != null) {
+            throw new IllegalStateException(message, cause);
         }
     }
 }

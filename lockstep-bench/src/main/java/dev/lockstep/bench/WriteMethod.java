@@ -16,20 +16,20 @@ import redis.clients.jedis.Jedis;
  *
  * @param threads how many threads the writers share
  * @param write makes one write, which completes when the replicas hold it
- * @param end closes its connections
+ * @param closer closes its connections
  */
-record WriteMethod(String name, int threads, Write write, Runnable end) {
+record WriteMethod(String name, int threads, Write write, Runnable closer) {
 
-    private static final long PATIENCE_MILLIS = 5_000;
-    private static final int FEW = 4;
+    private static final long TIMEOUT_MILLIS = 5_000;
+    private static final int MAX_ASYNC_THREADS = 4;
     private static final CompletionStage<?> DONE = CompletableFuture.completedFuture(null);
 
     interface Write {
-        CompletionStage<?> of(int writer, String key, String value);
+        CompletionStage<?> set(int writer, String key, String value);
     }
 
     private static int threadsFor(int writers) {
-        return Math.min(FEW, writers);
+        return Math.min(MAX_ASYNC_THREADS, writers);
     }
 
     static WriteMethod lockstep(String name, View<String, String> view, int writers) {
@@ -52,7 +52,7 @@ record WriteMethod(String name, int threads, Write write, Runnable end) {
     static WriteMethod jedis(int port, int writers, int replicas) {
         List<Jedis> connections = new ArrayList<>();
         for (int i = 0; i < writers; i++) {
-            connections.add(new Jedis("127.0.0.1", port, (int) PATIENCE_MILLIS));
+            connections.add(new Jedis("127.0.0.1", port, (int) TIMEOUT_MILLIS));
         }
         return new WriteMethod(
                 "Jedis, a thread and a connection per writer, SET then WAIT",
@@ -60,7 +60,7 @@ record WriteMethod(String name, int threads, Write write, Runnable end) {
                 (writer, key, value) -> {
                     Jedis jedis = connections.get(writer);
                     jedis.set(key, value);
-                    check(jedis.waitReplicas(replicas, PATIENCE_MILLIS), replicas);
+                    check(jedis.waitReplicas(replicas, TIMEOUT_MILLIS), replicas);
                     return DONE;
                 },
                 () -> connections.forEach(Jedis::close));
@@ -103,13 +103,13 @@ record WriteMethod(String name, int threads, Write write, Runnable end) {
         CompletionStage<String> set = connection.async().set(key, value);
         return connection
                 .async()
-                .waitForReplication(replicas, PATIENCE_MILLIS)
-                .thenCombine(set, (held, ok) -> check(held, replicas));
+                .waitForReplication(replicas, TIMEOUT_MILLIS)
+                .thenCombine(set, (acknowledged, ok) -> check(acknowledged, replicas));
     }
 
-    private static boolean check(long held, int replicas) {
-        if (held < replicas) {
-            throw new IllegalStateException("Only " + held + " replicas hold the write; expected " + replicas);
+    private static boolean check(long acknowledged, int replicas) {
+        if (acknowledged < replicas) {
+            throw new IllegalStateException("Only " + acknowledged + " replicas hold the write; expected " + replicas);
         }
         return true;
     }

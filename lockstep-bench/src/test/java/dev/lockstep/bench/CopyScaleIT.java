@@ -20,7 +20,8 @@ class CopyScaleIT {
     void everyPartHasItsFigures() throws Exception {
         assertThat(run("--rounds", "1", "--percent", "3").tables())
                 .hasSize(5)
-                .allSatisfy(table -> assertThat(table.median(table.ours(), 0)).isPositive());
+                .allSatisfy(table ->
+                        assertThat(table.median(table.lockstepName(), 0)).isPositive());
     }
 
     /** The shards get more than the heap holds. */
@@ -28,7 +29,7 @@ class CopyScaleIT {
     void manyShardsShareASmallHeapWhileTheTargetStalls() throws Exception {
         ResultTable table =
                 run("--part", "5", "--percent", "20", "--heap", "64").tables().get(0);
-        assertThat(table.ours()).startsWith("20 shards");
-        assertThat(table.median(table.ours(), 2)).as("new full copies").isZero();
+        assertThat(table.lockstepName()).startsWith("20 shards");
+        assertThat(table.median(table.lockstepName(), 2)).as("new full copies").isZero();
     }
 }

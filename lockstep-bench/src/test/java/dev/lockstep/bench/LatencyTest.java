@@ -47,7 +47,7 @@ class LatencyTest {
         AtomicLong now = new AtomicLong();
         FixedRate schedule = new FixedRate(1_000, calls, now::get, nanos -> now.addAndGet(Math.min(nanos, 400_000)));
         schedule.work(call -> now.addAndGet(1_000L * microsOfCall.applyAsInt(call)));
-        return schedule.micros();
+        return schedule.latenciesMicros();
     }
 
     private static String table(List<double[]> ours, List<double[]> others) {

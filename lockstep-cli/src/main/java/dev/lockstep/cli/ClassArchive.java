@@ -5,7 +5,10 @@ import java.util.Collections;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
 
-/** The run from which the launcher makes its archive of classes. No server is at hand then, so it loads those of a copy by name. */
+/**
+ * The training run from which the launcher builds its class data sharing (CDS) archive. No server is available then, so it loads the
+ * classes that {@code sync} needs by name.
+ */
 final class ClassArchive {
 
     private ClassArchive() {}

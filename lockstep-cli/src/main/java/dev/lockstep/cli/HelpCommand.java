@@ -29,12 +29,12 @@ final class HelpCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        CommandLine all = self.parent().commandLine();
-        CommandLine wanted = command == null ? all : all.getSubcommands().get(command);
-        if (wanted == null) {
-            throw new UnmatchedArgumentException(all, List.of(String.valueOf(command)));
+        CommandLine root = self.parent().commandLine();
+        CommandLine requested = command == null ? root : root.getSubcommands().get(command);
+        if (requested == null) {
+            throw new UnmatchedArgumentException(root, List.of(String.valueOf(command)));
         }
-        common.output().text(wanted.getUsageMessage());
+        common.output().text(requested.getUsageMessage());
         return ExitCode.OK.code();
     }
 }

@@ -5,7 +5,9 @@ import ch.qos.logback.classic.spi.Configurator;
 import ch.qos.logback.core.spi.ContextAwareBase;
 import dev.lockstep.cli.shared.Log;
 
-/** Logback finds this class as a service. A configuration in Java starts a tenth of a second sooner than one in XML. */
+/**
+ * Configures Logback, which finds this class through the service loader. This starts a tenth of a second sooner than an XML configuration.
+ */
 public final class Logging extends ContextAwareBase implements Configurator {
 
     @Override

@@ -1,10 +1,10 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.cli.shared.DeploymentConverter;
+import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.ParsingConverter;
-import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.sync.Member;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
@@ -43,7 +43,7 @@ public final class Main {
                 .registerConverter(NodeAddress.class, new ParsingConverter<>(NodeAddress::parse))
                 .registerConverter(Member.class, new ParsingConverter<>(Member::parse))
                 .registerConverter(Deployment.class, new DeploymentConverter())
-                .registerConverter(Duration.class, new TypedDuration())
+                .registerConverter(Duration.class, new DurationConverter())
                 .setCommandName(Output.commandName())
                 .setColorScheme(CommandLine.Help.defaultColorScheme(Ansi.OFF))
                 .setUsageHelpWidth(80)

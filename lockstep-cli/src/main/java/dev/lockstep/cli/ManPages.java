@@ -26,7 +26,7 @@ record ManPages(String version, LocalDate date) {
         return String.join(" ", description).replaceFirst("(?s)\\.(\\s.*)?$", "");
     }
 
-    String of(CommandLine command) {
+    String render(CommandLine command) {
         List<String> help = command.setUsageHelpWidth(WIDTH)
                 .setUsageHelpLongOptionsMaxWidth(WIDTH / 2)
                 .getUsageMessage()
@@ -45,21 +45,21 @@ record ManPages(String version, LocalDate date) {
                         name(command).toUpperCase(Locale.ROOT),
                         date,
                         version,
-                        text(name(command)),
-                        text(summary(command.getCommandSpec().usageMessage().description())),
-                        text(help.get(0).replaceFirst("^Usage: ", ""))));
-        boolean describing = true;
+                        escape(name(command)),
+                        escape(summary(command.getCommandSpec().usageMessage().description())),
+                        escape(help.get(0).replaceFirst("^Usage: ", ""))));
+        boolean inDescription = true;
         for (String line : help.subList(1, help.size())) {
-            if (describing && line.startsWith(" ")) {
-                describing = false;
+            if (inDescription && line.startsWith(" ")) {
+                inDescription = false;
                 page.append(".SH OPTIONS\n");
             }
-            page.append(roff(line));
+            page.append(toRoff(line));
         }
-        return page + ".SH SEE ALSO\n" + related(command) + "\n";
+        return page + ".SH SEE ALSO\n" + seeAlso(command) + "\n";
     }
 
-    private static String roff(String line) {
+    private static String toRoff(String line) {
         Matcher heading = HEADING.matcher(line);
         Matcher term = TERM_AND_TEXT.matcher(line);
         if (line.isBlank()) {
@@ -67,20 +67,22 @@ record ManPages(String version, LocalDate date) {
         } else if (heading.matches()) {
             return ".SH " + heading.group(1).toUpperCase(Locale.ROOT) + "\n";
         } else if (term.matches()) {
-            return ".TP\n\\fB" + text(term.group(1)) + "\\fR\n" + text(term.group(2)) + "\n";
+            return ".TP\n\\fB" + escape(term.group(1)) + "\\fR\n" + escape(term.group(2)) + "\n";
         }
-        return text(line.strip()) + "\n.br\n";
+        return escape(line.strip()) + "\n.br\n";
     }
 
-    private static String related(CommandLine command) {
+    private static String seeAlso(CommandLine command) {
         List<CommandLine> others = command.getParent() == null
                 ? List.copyOf(command.getSubcommands().values())
                 : List.of(command.getParent());
-        return others.stream().map(other -> ".BR " + text(name(other)) + " (1)").collect(Collectors.joining(",\n"));
+        return others.stream()
+                .map(other -> ".BR " + escape(name(other)) + " (1)")
+                .collect(Collectors.joining(",\n"));
     }
 
     /** Hyphens and quotes must stay ASCII, or an example that is pasted from the page does not run. */
-    private static String text(String plain) {
+    private static String escape(String plain) {
         return plain.replace("\\", "\\e")
                 .replace("-", "\\-")
                 .replace("'", "\\(aq")

@@ -27,17 +27,19 @@ final class SharedFiles {
         List<CommandLine> commands = new ArrayList<>(lockstep.getSubcommands().values());
         commands.add(lockstep);
         for (CommandLine command : commands) {
-            Path file = inNewFolder(share, "man/man1/" + ManPages.name(command) + ".1.gz");
+            Path file = resolveAndCreateParents(share, "man/man1/" + ManPages.name(command) + ".1.gz");
             try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(file))) {
-                out.write(pages.of(command).getBytes(UTF_8));
+                out.write(pages.render(command).getBytes(UTF_8));
             }
         }
         Files.writeString(
-                inNewFolder(share, "bash-completion/completions/lockstep"), AutoComplete.bash("lockstep", lockstep));
-        Files.writeString(inNewFolder(share, "zsh/site-functions/_lockstep"), ZshCompletion.of(lockstep));
+                resolveAndCreateParents(share, "bash-completion/completions/lockstep"),
+                AutoComplete.bash("lockstep", lockstep));
+        Files.writeString(
+                resolveAndCreateParents(share, "zsh/site-functions/_lockstep"), ZshCompletion.generate(lockstep));
     }
 
-    private static Path inNewFolder(Path share, String name) throws IOException {
+    private static Path resolveAndCreateParents(Path share, String name) throws IOException {
         Path file = share.resolve(name);
         Files.createDirectories(file.getParent());
         return file;

@@ -8,12 +8,12 @@ import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.OptionSpec;
 
-/** The completion function for zsh. The script of picocli would change options and aliases of the user's shell there. */
+/** Generates the zsh completion function. Picocli's own script would change options and aliases of the user's shell. */
 final class ZshCompletion {
 
     private ZshCompletion() {}
 
-    static String of(CommandLine lockstep) {
+    static String generate(CommandLine lockstep) {
         List<String> commands = new ArrayList<>();
         List<String> cases = new ArrayList<>();
         lockstep.getSubcommands().forEach((name, command) -> {
@@ -55,8 +55,8 @@ final class ZshCompletion {
             return name + help;
         }
         String repeats = option.isMultiValue() ? "*" : "";
-        String joint = option.arity().min() == 0 ? "=-" : "="; // an optional value must be in the same word
-        return repeats + name + joint + help + ":" + escaped(option.paramLabel()) + ":" + values(option);
+        String separator = option.arity().min() == 0 ? "=-" : "="; // an optional value must be in the same word
+        return repeats + name + separator + help + ":" + escaped(option.paramLabel()) + ":" + values(option);
     }
 
     private static String values(OptionSpec option) {

@@ -44,7 +44,7 @@ class DocumentedJsonTest {
                 "dev.lockstep.cli.data.SyncFacts",
                 "dev.lockstep.cli.data.PreflightFacts",
                 "dev.lockstep.cli.data.CutOverFacts",
-                "dev.lockstep.cli.data.CutOverCommand$Request",
+                "dev.lockstep.cli.data.CutOverCommand$StopWritersNotice",
                 "dev.lockstep.cli.data.BackupCommand$Facts",
                 "dev.lockstep.cli.data.RestoreFacts",
                 "dev.lockstep.cli.data.BackupList",
@@ -52,7 +52,7 @@ class DocumentedJsonTest {
                 "dev.lockstep.cli.data.VerifyFacts",
                 "dev.lockstep.cli.drill.UpFacts",
                 "dev.lockstep.watch.internal.model.WatchState",
-                "dev.lockstep.watch.internal.history.History$Picture",
+                "dev.lockstep.watch.internal.history.History$Timeline",
                 "dev.lockstep.watch.internal.alarm.Alarm",
                 "dev.lockstep.watch.CopyState"
             })

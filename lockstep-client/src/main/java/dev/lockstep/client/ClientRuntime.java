@@ -1,7 +1,7 @@
 package dev.lockstep.client;
 
 import dev.lockstep.client.internal.path.ClientCore;
-import dev.lockstep.client.internal.path.PubSubs;
+import dev.lockstep.client.internal.path.PubSubConnections;
 import dev.lockstep.client.internal.route.PreferenceCheck;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Environment;
@@ -33,138 +33,141 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Starts and closes a client's threads, topology watcher and connections, and passes topology changes on to its routes. */
+/**
+ * The lifecycle of a {@link Lockstep} client. Starts and closes its threads, topology watcher and connections, and applies topology changes
+ * to its routing table. A topology of version 0 means that no primary has been verified yet.
+ */
 final class ClientRuntime {
 
     private static final Logger log = LoggerFactory.getLogger(Lockstep.class);
 
-    private static final long IDLE_AFTER = TimeUnit.SECONDS.toNanos(30);
+    private static final long IDLE_AFTER_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** A replica reports its offset at least once a second. */
-    private static final long LAST_WAIT = TimeUnit.SECONDS.toNanos(2);
+    /** How long closing waits for writes to reach the replicas. A replica reports its offset at least once a second. */
+    private static final long CLOSE_WAIT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    private static final long DISCOVERY_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long DISCOVERY_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private static final long UNVERIFIED_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     final TopologyWatcher watcher;
     final ClientCore core;
-    final PubSubs pubSubs;
+    final PubSubConnections pubSubs;
 
     private final @Nullable NetworkThreads ownThreads;
-    private final NodeClient nodes;
+    private final NodeClient nodeClient;
     private final SystemScheduler scheduler = new SystemScheduler();
-    /** The promises of which the log has said that they do not hold. */
+    /** The guarantees that have already been logged as unsupported by this deployment. */
     private final Set<Promise> reportedPromises = EnumSet.noneOf(Promise.class);
 
     private boolean endpointDetected;
     private boolean isolationLogged;
-    /** The watcher starts first, and asks about the rest from its own thread. */
-    private volatile boolean built;
+    /** False until the constructor has set all fields. The watcher starts earlier, and calls back from its own thread. */
+    private volatile boolean initialized;
 
     ClientRuntime(
             Deployment deployment,
             @Nullable ClientResources sharedResources,
             boolean awaitPrimary,
-            Listeners listeners,
+            EventPublisher listeners,
             Function<Environment, ClientCore> coreFactory) {
         ownThreads = sharedResources == null ? NetworkThreads.start() : null;
         ClientResources resources =
                 ownThreads == null ? Objects.requireNonNull(sharedResources) : ownThreads.resources();
-        TopologyWatcher opened = null;
+        TopologyWatcher newWatcher = null;
         try {
-            opened = TopologyWatcher.openForClient(deployment, resources, this::callsWait, this::isInUse);
+            newWatcher = TopologyWatcher.openForClient(deployment, resources, this::hasPendingCalls, this::isInUse);
             if (awaitPrimary) {
-                opened.awaitPrimary();
+                newWatcher.awaitPrimary();
             }
         } catch (RuntimeException e) {
-            if (opened != null) {
-                opened.close();
+            if (newWatcher != null) {
+                newWatcher.close();
             }
             if (ownThreads != null) {
                 ownThreads.close();
             }
             throw e;
         }
-        watcher = opened;
-        nodes = new NodeClient(resources, deployment.clientOptions());
-        nodes.allowSlowHandshakes(deployment);
+        watcher = newWatcher;
+        nodeClient = new NodeClient(resources, deployment.clientOptions());
+        nodeClient.allowSlowHandshakes(deployment);
         Environment environment = new Environment(
                 deployment,
                 resources,
                 scheduler,
-                node -> nodes.connect(watcher.deployment().dataNode(node)),
-                new TopologySource.Watched(watcher),
+                node -> nodeClient.connect(watcher.deployment().dataNode(node)),
+                new TopologySource.WatcherAdapter(watcher),
                 listeners);
         core = coreFactory.apply(environment);
-        pubSubs = new PubSubs(watcher.deployment(), resources, scheduler, core.routes);
-        built = true;
-        watcher.addListener((before, after) -> follow(after));
-        follow(watcher.current());
-        followReplicasUntilVerified();
-        scheduler.later(DISCOVERY_NANOS, () -> core.routes.discovery.complete(false));
-        scheduler.every(TimeUnit.SECONDS.toNanos(1), this::beat);
-        scheduler.every(TimeUnit.SECONDS.toNanos(1), new PreferenceCheck(core.routes)::run);
+        pubSubs = new PubSubConnections(watcher.deployment(), resources, scheduler, core.routes);
+        initialized = true;
+        watcher.addListener((before, after) -> onTopologyChanged(after));
+        onTopologyChanged(watcher.current());
+        useReplicasUntilPrimaryVerified();
+        scheduler.schedule(DISCOVERY_TIMEOUT_NANOS, () -> core.routes.discovery.complete(false));
+        scheduler.scheduleRepeating(TimeUnit.SECONDS.toNanos(1), this::tick);
+        scheduler.scheduleRepeating(TimeUnit.SECONDS.toNanos(1), new PreferenceCheck(core.routes)::run);
         if (awaitPrimary) {
             awaitConnections(deployment.connectTimeout());
         }
     }
 
-    /** So that {@code trouble()} is null after {@code connect()}. A shard without a primary is not waited for. */
+    /** Waits for the initial connections, so that a health check passes right after connecting. Skips shards without a primary. */
     private void awaitConnections(Duration timeout) {
-        long began = scheduler.now();
+        long startNanos = scheduler.nowNanos();
         while (core.routes.isConnecting()
-                && scheduler.now() - began < timeout.toNanos()
+                && scheduler.nowNanos() - startNanos < timeout.toNanos()
                 && !Thread.currentThread().isInterrupted()) {
             scheduler.await(new CompletableFuture<>(), TimeUnit.MILLISECONDS.toNanos(1));
         }
     }
 
     /** The watcher publishes nothing before it has verified a primary, but the replicas that it has found can answer reads. */
-    private void followReplicasUntilVerified() {
-        Topology seen = watcher.seen();
-        if (seen.version() == 0 && watcher.deployment().mode() != Deployment.Mode.CLUSTER) {
-            // While a server has not been asked, or calls itself a primary, this may be an ordinary start.
-            if (seen.shards().stream().flatMap(Shard::nodes).allMatch(ClientRuntime::isNoPrimary)) {
-                core.routes.followUnverified(seen);
+    private void useReplicasUntilPrimaryVerified() {
+        Topology unverified = watcher.seen();
+        if (unverified.version() == 0 && watcher.deployment().mode() != Deployment.Mode.CLUSTER) {
+            // While a server is still unprobed, or reports the primary role, this may be an ordinary start.
+            if (unverified.shards().stream().flatMap(Shard::nodes).allMatch(ClientRuntime::isDownOrReplica)) {
+                core.routes.updateUnverified(unverified);
             }
-            scheduler.later(UNVERIFIED_POLL_NANOS, this::followReplicasUntilVerified);
+            scheduler.schedule(UNVERIFIED_POLL_NANOS, this::useReplicasUntilPrimaryVerified);
         }
     }
 
-    private static boolean isNoPrimary(Node node) {
+    private static boolean isDownOrReplica(Node node) {
         ReplicationInfo info = node.info();
         return node.isAsked() && (!node.reachable() || (info != null && info.role() == Role.REPLICA));
     }
 
-    private void beat() {
-        pubSubs.beat();
-        core.routes.all().forEach(ShardRoute::beat);
+    private void tick() {
+        pubSubs.tick();
+        core.routes.shards().forEach(ShardRoute::tick);
     }
 
-    private boolean callsWait() {
-        return !built || core.deadlines.areOpen();
+    private boolean hasPendingCalls() {
+        return !initialized || core.deadlines.hasPendingCalls();
     }
 
     private boolean isInUse() {
-        return !built
-                || core.deadlines.wereOpenWithin(IDLE_AFTER)
-                || !core.routes.trackers.isEmpty()
+        return !initialized
+                || core.deadlines.hadCallsWithin(IDLE_AFTER_NANOS)
+                || !core.routes.nearCaches.isEmpty()
                 || !pubSubs.isEmpty();
     }
 
-    private void follow(Topology topology) {
+    private void onTopologyChanged(Topology topology) {
         if (topology.version() > 0) {
             adaptToEndpoint(topology);
             logIsolation();
             core.timeout.warnIfShorterThanFailover();
         }
-        core.routes.follow(topology);
-        pubSubs.follow();
+        core.routes.update(topology);
+        pubSubs.followPrimary();
     }
 
     @Nullable
-    String isolation() {
+    String isolationReason() {
         NodeAddress primary = watcher.isolatedPrimary();
         return primary == null
                 ? null
@@ -173,7 +176,7 @@ final class ClientRuntime {
     }
 
     private synchronized void logIsolation() {
-        String isolation = isolation();
+        String isolation = isolationReason();
         Deployment deployment = watcher.deployment();
         if (isolation != null && !isolationLogged) {
             log.warn(
@@ -190,11 +193,11 @@ final class ClientRuntime {
         isolationLogged = isolation != null;
     }
 
-    /** Adapts to the endpoint, and says once what it cannot promise. */
+    /** Switches to the options for a proxy that supports no handshake, if needed, and logs each unsupported guarantee once. */
     private synchronized void adaptToEndpoint(Topology topology) {
         if (!endpointDetected && !watcher.deployment().isGreeted()) {
-            nodes.setOptions(watcher.deployment().clientOptions());
-            pubSubs.speak(watcher.deployment());
+            nodeClient.setOptions(watcher.deployment().clientOptions());
+            pubSubs.reconfigure(watcher.deployment());
         }
         endpointDetected = true;
         Map<Promise, String> unreported = new EnumMap<>(Promise.class);
@@ -214,23 +217,24 @@ final class ClientRuntime {
         core.routes.close();
         pubSubs.close();
         scheduler.close();
-        nodes.close();
-        core.deadlines.endAll("before Lockstep was closed");
+        nodeClient.close();
+        core.deadlines.abortAll("before Lockstep was closed");
         if (ownThreads != null) {
             ownThreads.close();
         }
     }
 
     private void awaitReplicas() {
-        long began = scheduler.now();
-        while (core.routes.all().stream().anyMatch(shard -> shard.losses.mayNeedRepair())) {
-            if (scheduler.now() - began > LAST_WAIT || Thread.currentThread().isInterrupted()) {
+        long startNanos = scheduler.nowNanos();
+        while (core.routes.shards().stream().anyMatch(shard -> shard.lostWrites.mayNeedRepair())) {
+            if (scheduler.nowNanos() - startNanos > CLOSE_WAIT_NANOS
+                    || Thread.currentThread().isInterrupted()) {
                 log.warn(
                         "Lockstep closes although a replica lacks some of its writes. If a failover loses them, nobody deletes"
                                 + " their keys, and old values stay until they expire");
                 return;
             }
-            LockSupport.parkNanos(LAST_WAIT / 200);
+            LockSupport.parkNanos(CLOSE_WAIT_NANOS / 200);
         }
     }
 }

@@ -8,8 +8,8 @@ public final class Consistency {
 
     private static final Consistency PRIMARY_ONLY = new Consistency(Freshness.PRIMARY);
     private static final Consistency PRIMARY_PREFERRED = new Consistency(Freshness.PRIMARY_PREFERRED);
-    private static final Consistency SEEN_BY_SESSION = new Consistency(Freshness.SESSION);
-    private static final Consistency ANYTHING = new Consistency(new Freshness(Freshness.Level.ANY, Duration.ZERO));
+    private static final Consistency SESSION = new Consistency(Freshness.SESSION);
+    private static final Consistency ANY = new Consistency(new Freshness(Freshness.Level.ANY, Duration.ZERO));
 
     final Freshness freshness;
 
@@ -32,7 +32,7 @@ public final class Consistency {
      * back in time.
      */
     public static Consistency session() {
-        return SEEN_BY_SESSION;
+        return SESSION;
     }
 
     /**
@@ -51,7 +51,7 @@ public final class Consistency {
 
     /** Any node may answer, however old its data is. This is the only level without a promise. */
     public static Consistency any() {
-        return ANYTHING;
+        return ANY;
     }
 
     @Override

@@ -1,6 +1,6 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.internal.call.Confirmation;
+import dev.lockstep.client.internal.call.DurabilityRequirement;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -14,10 +14,10 @@ public final class Durability {
 
     private static final Durability NONE = new Durability(0, null);
 
-    final Confirmation confirmation;
+    final DurabilityRequirement requirement;
 
     private Durability(int replicas, @Nullable Duration timeout) {
-        this.confirmation = new Confirmation(replicas, timeout);
+        this.requirement = new DurabilityRequirement(replicas, timeout);
     }
 
     /** A write returns once the primary has executed it. A failover may lose it. */
@@ -45,7 +45,7 @@ public final class Durability {
      * must not promote it (priority 0, {@code nofailover}). Without any replica, no write is confirmed.
      */
     public static Durability allReplicas() {
-        return new Durability(Confirmation.ALL, null);
+        return new Durability(DurabilityRequirement.ALL, null);
     }
 
     /**
@@ -56,11 +56,11 @@ public final class Durability {
         if (time.isNegative() || time.isZero()) {
             throw new IllegalArgumentException("The time to confirm a write is " + time + "; expected more than zero");
         }
-        return new Durability(confirmation.replicas(), time);
+        return new Durability(requirement.replicas(), time);
     }
 
     @Override
     public String toString() {
-        return confirmation.toString();
+        return requirement.toString();
     }
 }

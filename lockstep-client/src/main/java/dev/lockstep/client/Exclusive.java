@@ -1,8 +1,8 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.call.CallPolicy;
 import dev.lockstep.client.internal.path.ClientCore;
-import dev.lockstep.client.internal.path.ExclusivePath;
+import dev.lockstep.client.internal.path.ExclusiveDispatcher;
 import dev.lockstep.client.lettuce.Facade;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
@@ -24,9 +24,9 @@ public final class Exclusive<K, V> implements AutoCloseable {
 
     private final Facade<K, V> facade;
 
-    /** @param slot of the connection's keys; -1 without a Redis Cluster */
-    Exclusive(ClientCore core, RedisCodec<K, V> codec, Policy policy, IntSupplier slot) {
-        this.facade = core.facade(ExclusivePath.open(core, policy, slot), codec, policy);
+    /** @param slot supplies the hash slot of the connection's keys; -1 without a Redis Cluster */
+    Exclusive(ClientCore core, RedisCodec<K, V> codec, CallPolicy policy, IntSupplier slot) {
+        this.facade = core.newFacade(ExclusiveDispatcher.open(core, policy, slot), codec, policy);
     }
 
     /** Lettuce's blocking API on this connection. */

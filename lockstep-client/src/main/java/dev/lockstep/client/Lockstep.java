@@ -1,6 +1,6 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.replica.ReplicaPreference;
 import dev.lockstep.client.internal.runtime.Limits;
@@ -45,7 +45,7 @@ public final class Lockstep implements AutoCloseable {
 
     private final ClientRuntime runtime;
     private final TopologyWatcher watcher;
-    private final Listeners listeners;
+    private final EventPublisher events;
     private final LockstepStats stats;
     private final ClientCore core;
     private final View<String, String> primary;
@@ -75,22 +75,22 @@ public final class Lockstep implements AutoCloseable {
     }
 
     private Lockstep(Builder builder) {
-        listeners = new Listeners(builder.listeners);
-        stats = new LockstepStats(listeners.counters());
+        events = new EventPublisher(builder.listeners);
+        stats = new LockstepStats(events.counters());
         Limits limits = new Limits(
                 builder.heldCalls,
                 builder.heldBytes,
                 builder.journalBytes,
-                builder.replicaPatience,
-                builder.uncovered,
+                builder.maxReplicaWait,
+                builder.onUncovered,
                 builder.waitForFailover,
                 builder.maxWaitingThreads);
-        Floors floors = listeners.sharedFloors(builder.onRollback);
+        SessionFloors floors = events.newSharedFloors(builder.onRollback);
         runtime = new ClientRuntime(
                 builder.deployment,
                 builder.resources,
-                !builder.later,
-                listeners,
+                !builder.connectLater,
+                events,
                 environment -> new ClientCore(
                         environment,
                         limits,
@@ -102,8 +102,8 @@ public final class Lockstep implements AutoCloseable {
         core = runtime.core;
         primary = new View<>(core, core.policy, StringCodec.UTF8);
         primaryPreferred = primary.reading(Consistency.primaryPreferred());
-        replica = new View<>(core, core.policy.readingReplicas(true), StringCodec.UTF8);
-        session = new View<>(core, core.policy.readingReplicas(false), StringCodec.UTF8);
+        replica = new View<>(core, core.policy.withSessionReads(true), StringCodec.UTF8);
+        session = new View<>(core, core.policy.withSessionReads(false), StringCodec.UTF8);
     }
 
     /** The view that reads and writes on the primary. */
@@ -134,7 +134,7 @@ public final class Lockstep implements AutoCloseable {
 
     /** A separate session, which has seen nothing yet. */
     public Session newSession() {
-        return new Session(core, listeners, false);
+        return new Session(core, events, false);
     }
 
     /**
@@ -142,7 +142,7 @@ public final class Lockstep implements AutoCloseable {
      * read, and they see what it writes. Its token covers only what the session has seen itself.
      */
     public Session newJoinedSession() {
-        return new Session(core, listeners, true);
+        return new Session(core, events, true);
     }
 
     /**
@@ -195,7 +195,7 @@ public final class Lockstep implements AutoCloseable {
 
     /** As {@link #pubSub()}, with channels and messages of other types. */
     public <K, V> StatefulRedisPubSubConnection<K, V> pubSub(RedisCodec<K, V> codec) {
-        awaitFirstPrimaryForMessages();
+        awaitFirstPrimaryForPubSub();
         return runtime.pubSubs.open(codec);
     }
 
@@ -210,11 +210,11 @@ public final class Lockstep implements AutoCloseable {
 
     /** As {@link #pubSub(String)}, with channels and messages of other types. */
     public <K, V> StatefulRedisPubSubConnection<K, V> pubSub(RedisCodec<K, V> codec, K shardChannel) {
-        awaitFirstPrimaryForMessages(); // only then is it known whether there are slots
+        awaitFirstPrimaryForPubSub(); // only then is it known whether there are slots
         return runtime.pubSubs.open(codec, core.slotOf(codec, shardChannel));
     }
 
-    private void awaitFirstPrimaryForMessages() {
+    private void awaitFirstPrimaryForPubSub() {
         if (watcher.current().version() == 0 && !core.routes.isClosed()) {
             try {
                 watcher.awaitTopology();
@@ -242,22 +242,25 @@ public final class Lockstep implements AutoCloseable {
         return watcher.current().unkeptPromises();
     }
 
-    /** Why calls cannot be sent now, for people; null while they can, whatever their keys. For health checks: it sends nothing. */
+    /**
+     * A human-readable reason why calls cannot be sent now; null while calls for all keys can. Sends nothing, so it suits health checks.
+     */
     public @Nullable String trouble() {
-        return core.routes.trouble();
+        return core.routes.waitReason();
     }
 
     /**
-     * Why this client may be cut off together with a primary that the sentinels have replaced, for people; null normally, and always without
-     * sentinels. Calls go on, and {@link #trouble()} stays null, unless {@link Deployment#holdWhenIsolated()} is set.
+     * A human-readable reason to suspect that this client is partitioned together with a primary that the sentinels have replaced; null
+     * normally, and always without sentinels. Calls continue, and {@link #trouble()} stays null, unless
+     * {@link Deployment#holdWhenIsolated()} is set.
      */
     public @Nullable String isolation() {
-        return runtime.isolation();
+        return runtime.isolationReason();
     }
 
     /** Whether the deployment is a Redis Cluster. With a single server's URI, that is known once the first primary is found. */
     public boolean isCluster() {
-        return core.routes.sharded();
+        return core.routes.isCluster();
     }
 
     /** The deployment as Lockstep last observed it. */
@@ -329,16 +332,16 @@ public final class Lockstep implements AutoCloseable {
         private final List<LockstepListener> listeners = new ArrayList<>();
         private final Map<String, Duration> keyTimeouts = new HashMap<>();
         private OnRollback onRollback = OnRollback.REPORT;
-        private OnUncovered uncovered = OnUncovered.WAIT;
+        private OnUncovered onUncovered = OnUncovered.WAIT;
         private ReplicaPreference replicaPreference = ReplicaPreference.NONE;
         private boolean waitForFailover;
         private int maxWaitingThreads = Limits.UNLIMITED;
         private int heldCalls = 65_536;
         private long heldBytes = 64L << 20;
         private long journalBytes = 16L << 20;
-        private Duration replicaPatience = Duration.ofMillis(500);
+        private Duration maxReplicaWait = Duration.ofMillis(500);
         private @Nullable ClientResources resources;
-        private boolean later;
+        private boolean connectLater;
 
         private Builder(Deployment deployment) {
             this.deployment = deployment;
@@ -350,7 +353,7 @@ public final class Lockstep implements AutoCloseable {
             return this;
         }
 
-        /** What views do when a failover has taken back what they had seen, unless a view chooses otherwise. Default: report it. */
+        /** What views do when a failover has rolled back data that they had seen, unless a view overrides it. Default: report it. */
         public Builder onRollback(OnRollback choice) {
             onRollback = choice;
             return this;
@@ -358,7 +361,7 @@ public final class Lockstep implements AutoCloseable {
 
         /** What happens to a call whose slot has no owner in a Redis Cluster. Default: the call waits. */
         public Builder onUncovered(OnUncovered choice) {
-            uncovered = choice;
+            onUncovered = choice;
             return this;
         }
 
@@ -396,14 +399,14 @@ public final class Lockstep implements AutoCloseable {
         }
 
         /** How many calls of each shard may wait for a primary. Further calls fail at once. Default: 65,536. */
-        public Builder heldCalls(int most) {
-            heldCalls = (int) atLeastOne("heldCalls", most);
+        public Builder heldCalls(int max) {
+            heldCalls = (int) atLeastOne("heldCalls", max);
             return this;
         }
 
         /** How many bytes the calls of each shard that wait for a primary may take. Default: 64 MiB. */
-        public Builder heldBytes(long most) {
-            heldBytes = atLeastOne("heldBytes", most);
+        public Builder heldBytes(long max) {
+            heldBytes = atLeastOne("heldBytes", max);
             return this;
         }
 
@@ -411,8 +414,8 @@ public final class Lockstep implements AutoCloseable {
          * The size of each shard's journal of acknowledged writes that are not yet known to be on all replicas. A write takes a few
          * dozen bytes. A full journal forgets its oldest writes, which Lockstep counts and reports. Default: 16 MiB.
          */
-        public Builder journalBytes(long most) {
-            journalBytes = atLeastOne("journalBytes", most);
+        public Builder journalBytes(long max) {
+            journalBytes = atLeastOne("journalBytes", max);
             return this;
         }
 
@@ -420,8 +423,8 @@ public final class Lockstep implements AutoCloseable {
          * How long a read of a {@code replica()} view waits for a replica to catch up before it goes to the primary. The call's
          * timeout applies as well. Default: 500 ms.
          */
-        public Builder replicaPatience(Duration patience) {
-            replicaPatience = patience;
+        public Builder replicaPatience(Duration maxWait) {
+            maxReplicaWait = maxWait;
             return this;
         }
 
@@ -466,7 +469,7 @@ public final class Lockstep implements AutoCloseable {
          * @throws TopologyException if there is no primary. The message says what Lockstep found instead
          */
         public Lockstep connect() {
-            later = false;
+            connectLater = false;
             return new Lockstep(this);
         }
 
@@ -475,13 +478,13 @@ public final class Lockstep implements AutoCloseable {
          * primary within their timeout. If a call times out, its exception says why there was no primary.
          */
         public Lockstep connectLater() {
-            later = true;
+            connectLater = true;
             return new Lockstep(this);
         }
 
-        private static long atLeastOne(String what, long value) {
+        private static long atLeastOne(String name, long value) {
             if (value < 1) {
-                throw new IllegalArgumentException(what + " is " + value + "; expected at least 1");
+                throw new IllegalArgumentException(name + " is " + value + "; expected at least 1");
             }
             return value;
         }

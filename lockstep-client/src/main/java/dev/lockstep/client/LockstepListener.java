@@ -7,10 +7,11 @@ public interface LockstepListener {
     default void onFailover(Failover failover) {}
 
     /**
-     * A failover has taken back what a session had seen. Called before any reply of the new primary reaches the session.
+     * A failover has rolled back data that a session had read or written. Called before any reply of the new primary reaches the session.
      *
-     * <p>One failover may cause several calls for a session, each with a position that it had seen. The client's own views keep a
-     * position for each of 1,024 groups of keys, so they may get about that many calls. {@link #onFailover} is called once.
+     * <p>One failover may cause several calls for a session, each with a replication position that it had seen. The views of the
+     * {@link Lockstep} itself keep a position for each of 1,024 key buckets, so they may get about that many calls. {@link #onFailover} is
+     * called once.
      */
     default void onRollback(Rollback rollback) {}
 

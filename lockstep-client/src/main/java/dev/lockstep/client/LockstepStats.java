@@ -2,7 +2,7 @@ package dev.lockstep.client;
 
 import dev.lockstep.client.internal.runtime.Counters;
 
-/** The counters of one {@link Lockstep} since its start. Each is exact, but together they are no atomic snapshot. */
+/** The counters of one {@link Lockstep} since its start. Each is exact, but together they are not an atomic snapshot. */
 public final class LockstepStats {
 
     private final Counters counters;
@@ -23,47 +23,49 @@ public final class LockstepStats {
 
     /** Those {@link #primaryReads()} that preferred a replica, but found none that could answer. */
     public long fallbacks() {
-        return counters.fallbacks.sum();
+        return counters.fallbacksToPrimary.sum();
     }
 
     /** Replies of replicas that Lockstep discarded because they were older than promised. */
     public long staleAnswersPrevented() {
-        return counters.staleAnswers.sum();
+        return counters.staleRepliesDiscarded.sum();
     }
 
     /** Calls that were held because there was no primary to send them to. */
     public long callsHeld() {
-        return counters.held.sum();
+        return counters.callsHeld.sum();
     }
 
     /** Calls that failed because of {@link Lockstep.Builder#maxWaitingThreads}. */
     public long callsRejected() {
-        return counters.rejected.sum();
+        return counters.callsRejected.sum();
     }
 
     /** Calls that Lockstep sent again, to the same node or to another. */
     public long callsRetried() {
-        return counters.retried.sum();
+        return counters.callsRetried.sum();
     }
 
     /** Writes of durable views that enough replicas confirmed in time. */
     public long writesConfirmed() {
-        return counters.confirmed.sum();
+        return counters.writesConfirmed.sum();
     }
 
-    /** Acknowledged writes that a failover took back, or may have. Lockstep has reported each to the listeners. */
+    /** Acknowledged writes that a failover lost, or may have lost. Lockstep has reported each to the listeners. */
     public long writesLost() {
-        return counters.lost.sum();
+        return counters.writesLost.sum();
     }
 
     /** Keys with lost writes that Lockstep deleted because of {@link RepairPolicy#INVALIDATE}. */
     public long keysRepaired() {
-        return counters.repaired.sum();
+        return counters.keysRepaired.sum();
     }
 
-    /** Acknowledged writes that the journal had no room for. If a failover takes them back, Lockstep cannot name their keys. */
+    /**
+     * Acknowledged writes evicted from the full journal of unreplicated writes. If a failover loses them, Lockstep cannot name their keys.
+     */
     public long writesForgotten() {
-        return counters.forgotten.sum();
+        return counters.writesEvictedFromJournal.sum();
     }
 
     /** Changes of a primary. */
@@ -71,7 +73,7 @@ public final class LockstepStats {
         return counters.failovers.sum();
     }
 
-    /** How often a failover took back something that a session had seen. See {@link LockstepListener#onRollback}: each call counts. */
+    /** How often a failover rolled back data that a session had seen. Counts each call of {@link LockstepListener#onRollback}. */
     public long rollbacks() {
         return counters.rollbacks.sum();
     }

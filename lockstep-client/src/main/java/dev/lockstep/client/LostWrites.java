@@ -7,17 +7,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acknowledged writes that a failover or a restart took back, or that Lockstep cannot show to have survived it.
+ * A report of acknowledged writes that were, or may have been, lost in a failover or a restart. It comes from the client's bounded journal
+ * of writes that have not reached all replicas yet.
  *
  * @param shard the shard's name
- * @param history the history that is valid now
- * @param writes the lost writes, in the order of their execution. The writes of one batch share a position, so the list has the whole
- *     batch if the surviving history ends within it
- * @param forgotten how many acknowledged writes the full journal forgot before they were known to be on all replicas. Some of them may
- *     be lost too
- * @param confirmedToo whether earlier writes that every replica had held are lost too, or may be, because a server came back with less
- *     data than it had reported, or with a history that Lockstep cannot trace. Lockstep does not remember those writes, so it
- *     cannot list them
+ * @param history the current primary's replication ID
+ * @param writes the lost writes, in execution order. Writes sent in one batch share a replication position, so the whole batch is listed
+ *     even if only a part was lost
+ * @param forgotten how many acknowledged writes the full journal evicted before they were known to be on all replicas. Some of them may be
+ *     lost too
+ * @param confirmedToo whether earlier, fully replicated writes are or may be lost too, because a server came back with less data than it
+ *     had reported, or with a replication ID of unknown ancestry. Those writes have left the journal, so they are not listed
  */
 public record LostWrites(String shard, String history, List<Write> writes, long forgotten, boolean confirmedToo) {
 
@@ -25,8 +25,8 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
      * One lost write. A command with several keys is listed once for each key.
      *
      * @param key the key, read-only; empty for a command without keys, such as FLUSHALL
-     * @param position the end of the write's batch; null if the primary never reported it
-     * @param certain false if Lockstep cannot tell whether the present history has the write
+     * @param position the replication position at the end of the write's batch; null if the primary never reported it
+     * @param certain false if Lockstep cannot determine whether the current primary has the write
      * @param repaired whether Lockstep deletes the key on the new primary because of {@link RepairPolicy#INVALIDATE}
      */
     public record Write(ByteBuffer key, @Nullable Position position, boolean certain, boolean repaired) {
@@ -56,15 +56,15 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
         }
         String keys =
                 String.join(", ", writes.stream().limit(5).map(Write::keyText).toList());
-        long certain = writes.stream().filter(Write::certain).count();
-        boolean doubtful = certain < writes.size();
-        String listed = (doubtful ? "Possibly " : "") + writes.size() + " writes lost in shard " + shard
+        long certainCount = writes.stream().filter(Write::certain).count();
+        boolean anyUncertain = certainCount < writes.size();
+        String summary = (anyUncertain ? "Possibly " : "") + writes.size() + " writes lost in shard " + shard
                 + (writes.isEmpty() ? "" : " (" + keys + (writes.size() > 5 ? ", …" : "") + ")")
-                + (doubtful ? ", " + certain + " of them for certain" : "")
+                + (anyUncertain ? ", " + certainCount + " of them for certain" : "")
                 + (forgotten == 0 ? "" : ", and " + forgotten + " whose keys are unknown");
         return confirmedToo
-                ? listed + "; and any that all its replicas had held may be lost too: a server came back with less,"
+                ? summary + "; and any that all its replicas had held may be lost too: a server came back with less,"
                         + " or Lockstep cannot tell whether the new history continues the old one"
-                : listed;
+                : summary;
     }
 }

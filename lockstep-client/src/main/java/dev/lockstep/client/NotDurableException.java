@@ -5,8 +5,8 @@ import io.lettuce.core.RedisException;
 import java.util.List;
 
 /**
- * The primary has executed a write, but fewer replicas hold it than the view requires. They may still get it, unless a failover has
- * taken it back: see {@link #isLost()}.
+ * The primary has executed a write, but fewer replicas hold it than the view's {@link Durability} requires. They may still receive it,
+ * unless a failover has lost it: see {@link #isLost()}.
  */
 public final class NotDurableException extends RedisException {
 
@@ -22,8 +22,8 @@ public final class NotDurableException extends RedisException {
 
         @Override
         public String toString() {
-            String much = bytes < 0 ? "is not known to hold it" : "lacks up to " + bytes + " bytes";
-            return replica + " " + much + (problem.isEmpty() ? "" : " (" + problem + ")");
+            String lag = bytes < 0 ? "is not known to hold it" : "lacks up to " + bytes + " bytes";
+            return replica + " " + lag + (problem.isEmpty() ? "" : " (" + problem + ")");
         }
     }
 
@@ -48,7 +48,7 @@ public final class NotDurableException extends RedisException {
         return lacking;
     }
 
-    /** Whether a failover took the write back: the present primary lacks it, or Lockstep cannot show that it has it. */
+    /** Whether a failover lost the write: the current primary lacks it, or Lockstep cannot prove that it has it. */
     public boolean isLost() {
         return lost;
     }

@@ -1,7 +1,7 @@
 package dev.lockstep.client;
 
 /**
- * What a view does when a failover has taken back writes that its session had seen, so that no node can keep the promise.
+ * What a {@link View} does when a failover has lost writes that its session had seen, so that no node can serve a consistent read.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */

@@ -20,12 +20,12 @@ public final class PartlyFailedException extends RedisException {
     private final transient List<Failure> failures;
 
     public PartlyFailedException(String command, int parts, List<Failure> failures) {
-        super(text(command, parts, failures), failures.get(0).why());
+        super(formatMessage(command, parts, failures), failures.get(0).why());
         this.failures = List.copyOf(failures);
         failures.stream().skip(1).forEach(failure -> addSuppressed(failure.why()));
     }
 
-    private static String text(String command, int parts, List<Failure> failures) {
+    private static String formatMessage(String command, int parts, List<Failure> failures) {
         return command + " failed in " + failures.size() + " of its " + parts
                 + " parts; the others were executed. Failed: "
                 + failures.stream()

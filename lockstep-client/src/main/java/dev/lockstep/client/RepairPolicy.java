@@ -1,7 +1,7 @@
 package dev.lockstep.client;
 
 /**
- * What Lockstep does about an acknowledged write that a failover took back.
+ * What Lockstep does about an acknowledged write that was lost in a failover.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */

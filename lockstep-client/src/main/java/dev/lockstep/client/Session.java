@@ -1,7 +1,7 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.internal.call.Policy;
-import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.call.CallPolicy;
+import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.SessionPositions;
 import io.lettuce.core.codec.StringCodec;
@@ -14,14 +14,14 @@ import io.lettuce.core.codec.StringCodec;
 public final class Session {
 
     private final ClientCore core;
-    private final Policy policy;
+    private final CallPolicy policy;
     private final SessionPositions positions;
 
     /** @param joined whether the session and the client's own views see each other's writes and reads */
-    Session(ClientCore core, Listeners listeners, boolean joined) {
+    Session(ClientCore core, EventPublisher events, boolean joined) {
         this.core = core;
-        this.policy = core.policy.ofSession(
-                Floors.ofSession(listeners.rollbacksOf(this), joined ? core.policy.floors() : null));
+        this.policy = core.policy.withFloors(
+                SessionFloors.ofSession(events.rollbackListenerFor(this), joined ? core.policy.floors() : null));
         this.positions = new SessionPositions(core, policy.floors(), core.routes.slotVersion());
     }
 
@@ -35,12 +35,12 @@ public final class Session {
      * catches up.
      */
     public View<String, String> replica() {
-        return new View<>(core, policy.readingReplicas(true), StringCodec.UTF8);
+        return new View<>(core, policy.withSessionReads(true), StringCodec.UTF8);
     }
 
     /** The view that reads from any node that has already caught up with this session. Writes go to the primary. */
     public View<String, String> session() {
-        return new View<>(core, policy.readingReplicas(false), StringCodec.UTF8);
+        return new View<>(core, policy.withSessionReads(false), StringCodec.UTF8);
     }
 
     /** The view that reads from the primary, and while that is unavailable from a replica that has caught up with this session. */
@@ -48,7 +48,8 @@ public final class Session {
         return primary().reading(Consistency.primaryPreferred());
     }
 
-    Floors floors() {
+    /** The lowest replication positions that this session may read from, by shard. */
+    SessionFloors floors() {
         return policy.floors();
     }
 
@@ -57,7 +58,7 @@ public final class Session {
      * {@link Lockstep#newSession(SessionToken)} does the same for a new session.
      */
     public void continueFrom(SessionToken token) {
-        positions.continueFrom(token.seen());
+        positions.importPositions(token.positionsByShard());
     }
 
     /** Whether a server has executed a write of this session. */
@@ -71,6 +72,6 @@ public final class Session {
      * @throws StaleReadException if the position does not become known within the default timeout
      */
     public SessionToken token() {
-        return new SessionToken(positions.seen());
+        return new SessionToken(positions.exportPositions());
     }
 }

@@ -8,19 +8,20 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * What a session has seen of each shard, as a compact text for an HTTP header, a message or another process. Immutable.
+ * The replication position that a {@link Session} has seen in each shard, as compact text for an HTTP header, a message or another process.
+ * Immutable.
  *
- * <p>A token holds histories and offsets, but no data and no secrets. Its text, {@code 1~shard~history~offset}, repeats the last three
- * parts for each shard, and needs no quoting in a header or a URL. A Redis Cluster's shards are named after their slots.
+ * <p>A token holds replication IDs (histories) and offsets, but no data and no secrets. Its text, {@code 1~shard~history~offset}, repeats
+ * the last three parts for each shard, and needs no quoting in a header or a URL. A Redis Cluster's shards are named after their slots.
  */
 public final class SessionToken {
 
     private static final String VERSION = "1";
 
-    private final Map<String, Position> seen;
+    private final Map<String, Position> positionsByShard;
 
-    SessionToken(Map<String, Position> seen) {
-        this.seen = new LinkedHashMap<>(seen);
+    SessionToken(Map<String, Position> positionsByShard) {
+        this.positionsByShard = new LinkedHashMap<>(positionsByShard);
     }
 
     /**
@@ -33,16 +34,16 @@ public final class SessionToken {
         if (!parts[0].equals(VERSION) || parts.length % 3 != 1) {
             throw malformed("starts with 1~ and has three parts per shard");
         }
-        Map<String, Position> seen = new LinkedHashMap<>();
+        Map<String, Position> positionsByShard = new LinkedHashMap<>();
         for (int i = 1; i < parts.length; i += 3) {
             if (!isNumber(parts[i + 1], 40, 40, true) || !isNumber(parts[i + 2], 1, 18, false)) {
                 throw malformed("names a history of 40 hexadecimal digits and an offset");
             }
-            seen.put(
+            positionsByShard.put(
                     URLDecoder.decode(parts[i], StandardCharsets.UTF_8),
                     new Position(parts[i + 1], Long.parseLong(parts[i + 2])));
         }
-        return new SessionToken(seen);
+        return new SessionToken(positionsByShard);
     }
 
     /** Faster than a regular expression, which matters since each web request parses a token. */
@@ -61,25 +62,25 @@ public final class SessionToken {
                 "This is not a session token; expected a text that " + expected + ", as Session.token() gives it");
     }
 
-    Map<String, Position> seen() {
-        return seen;
+    Map<String, Position> positionsByShard() {
+        return positionsByShard;
     }
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof SessionToken token && token.seen.equals(seen);
+        return other instanceof SessionToken token && token.positionsByShard.equals(positionsByShard);
     }
 
     @Override
     public int hashCode() {
-        return seen.hashCode();
+        return positionsByShard.hashCode();
     }
 
     /** The text that {@link #parse} reads. */
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder(VERSION);
-        seen.forEach((shard, position) -> text.append('~')
+        positionsByShard.forEach((shard, position) -> text.append('~')
                 .append(URLEncoder.encode(shard, StandardCharsets.UTF_8).replace("~", "%7E"))
                 .append('~')
                 .append(position.history())

@@ -3,8 +3,8 @@ package dev.lockstep.client;
 import io.lettuce.core.RedisException;
 
 /**
- * No node can answer a read as fresh as promised. Either a failover took back what the session had seen, or Lockstep could not ask a
- * primary how far the replicas are behind.
+ * No node can answer a read at the requested {@link Consistency}. Either a failover rolled back data that the session had seen, or no
+ * primary was reachable to determine how far the replicas lag.
  */
 public final class StaleReadException extends RedisException {
 

@@ -1,56 +1,57 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.CacheValidity;
 import dev.lockstep.client.internal.history.KeyBuckets;
-import dev.lockstep.client.internal.history.ReuseTerms;
+import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.history.TrackingPeriod;
 import dev.lockstep.topology.Position;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A value that a near cache may return again for a while, or a placeholder for such a value. Immutable.
+ * An entry of a near (in-process) cache: a value with the conditions for its validity, or a placeholder for a value being read. Immutable.
  *
- * <p>{@link TrackedReads} keeps these in a map that its user provides.
+ * <p>{@link TrackedReads} stores these in a map that its user provides.
  *
  * @param <V> value type
  */
 public final class Tracked<V> {
-    /* Values and invalidations arrive on the same connection. So once the primary reports position p there, all invalidations up to p
-     * have arrived, and every value that is still kept equals the primary's value at p. A hit therefore checks:
+    /* Values and CLIENT TRACKING invalidations arrive on the same connection, on which the client also polls INFO replication (a "report").
+     * Once a report shows position p, all invalidations up to p have arrived, so every remaining entry equals the primary's value at p. A
+     * hit therefore checks:
+     * - Lease: the report was requested within the lease time. A frozen or partitioned primary sends none.
+     * - Session: everything that the session has seen (writes, other reads, tokens) is at or before p.
+     * - Failover: the report has the current primary's lineage (its replication ID and ancestors).
+     * - Migration: the slot has not moved since the read, not even away and back.
+     * - Order: the report arrived before the lookup. Otherwise an invalidation that it covers may have removed the entry just after the
+     * lookup found it.
      *
-     *   lease          The client asked for the report within the lease. A primary that is frozen or cut off sends no reports.
-     *   session        All that the session has seen is at or before p: its own writes, its reads elsewhere, and tokens.
-     *   failover       The report belongs to the lineage that answers calls now.
-     *   moved slot     The slot has not moved since the read, not even away and back.
-     *   order          The report arrived before the look-up. Otherwise an invalidation that it covers may have removed the value
-     *                  just after the look-up found it.
-     *
-     * Without a history there are no positions. A value then lives for one lease, and must have been asked for after the session's last
-     * reply about its key. */
+     * An endpoint without replication IDs has no positions. A value then lives for one lease, and must have been requested after the
+     * session's last reply about its key. */
 
     private final @Nullable V value;
 
-    // A copy of the ReuseTerms, which saves each hit a memory access. A placeholder has no period.
+    // Copied from CacheValidity, which saves each hit a memory access. The period is the span of unbroken invalidation
+    // delivery in which the value was read; null for a placeholder.
     private final @Nullable TrackingPeriod period;
-    private final ReuseTerms.@Nullable Seen seen;
+    private final CacheValidity.@Nullable SessionProgress sessionFloor;
     private final long leaseNanos;
-    private final long askedAt;
-    private final long until;
+    private final long requestedAtNanos;
+    private final long expiresAtNanos;
     private final int slot;
-    private final int moves;
+    private final int slotMoveCount;
     private final KeyBuckets bucket;
 
-    Tracked(@Nullable V value, @Nullable ReuseTerms terms) {
+    Tracked(@Nullable V value, @Nullable CacheValidity validity) {
         this.value = value;
-        this.period = terms == null ? null : terms.period();
-        this.seen = terms == null ? null : terms.seen();
-        this.leaseNanos = terms == null ? 0 : terms.leaseNanos();
-        this.askedAt = terms == null ? 0 : terms.askedAt();
-        this.until = terms == null ? 0 : terms.until();
-        this.slot = terms == null ? 0 : terms.slot();
-        this.moves = terms == null ? 0 : terms.moves();
-        this.bucket = terms == null ? KeyBuckets.ALL : terms.bucket();
+        this.period = validity == null ? null : validity.period();
+        this.sessionFloor = validity == null ? null : validity.sessionFloor();
+        this.leaseNanos = validity == null ? 0 : validity.leaseNanos();
+        this.requestedAtNanos = validity == null ? 0 : validity.requestedAtNanos();
+        this.expiresAtNanos = validity == null ? 0 : validity.expiresAtNanos();
+        this.slot = validity == null ? 0 : validity.slot();
+        this.slotMoveCount = validity == null ? 0 : validity.slotMoveCount();
+        this.bucket = validity == null ? KeyBuckets.ALL : validity.bucket();
     }
 
     /** Stands for a value that is being read. */
@@ -66,7 +67,7 @@ public final class Tracked<V> {
     /** The replication ID of the primary that gave the value and invalidates it; null once the value must not be returned, and if the
      * endpoint shows none. */
     public @Nullable String history() {
-        TrackingPeriod.Report latest = period == null ? null : period.latest();
+        TrackingPeriod.Report latest = period == null ? null : period.latestReport();
         Position position = latest == null ? null : latest.position();
         return position == null ? null : position.history();
     }
@@ -74,33 +75,33 @@ public final class Tracked<V> {
     /**
      * Whether the cache may return the value now.
      *
-     * @param now when the caller asked for the value
-     * @param number the number of the latest report before the look-up
-     * @param session a further session that must have seen nothing newer; null to check only the view's own
+     * @param nowNanos when the caller requested the value
+     * @param reportSequence the sequence number of the latest report before the lookup
+     * @param session an additional session that must have seen nothing newer; null to check only the view's own
      */
-    boolean holds(long now, long number, @Nullable Floors session) {
+    boolean isValid(long nowNanos, long reportSequence, @Nullable SessionFloors session) {
         if (period == null) {
             return false;
         }
-        TrackingPeriod.Report latest = period.latest();
-        if (latest == null || latest.number() > number) {
+        TrackingPeriod.Report latest = period.latestReport();
+        if (latest == null || latest.sequence() > reportSequence) {
             return false;
         }
 
         if (latest.position() == null) {
-            latest = TrackingPeriod.Report.withoutHistory(askedAt, number);
+            latest = TrackingPeriod.Report.withoutPosition(requestedAtNanos, reportSequence);
         }
-        return now - until < 0
-                && now - latest.askedAt() < leaseNanos
+        return nowNanos - expiresAtNanos < 0
+                && nowNanos - latest.requestedAtNanos() < leaseNanos
                 && Objects.equals(latest.lineage(), period.shard.lineage())
-                && period.shard.owns(slot, moves)
-                && (seen == null || seen.isCoveredBy(latest, bucket))
-                && (session == null || period.shard.isCovered(session, latest));
+                && period.shard.owns(slot, slotMoveCount)
+                && (sessionFloor == null || sessionFloor.isCoveredBy(latest, bucket))
+                && (session == null || period.shard.tryAdvanceSession(session, latest));
     }
 
     /** Whether the primary's latest report is older than the lease. */
-    boolean isLapsed(long now) {
-        TrackingPeriod.Report latest = period == null ? null : period.latest();
-        return latest != null && latest.position() != null && now - latest.askedAt() >= leaseNanos;
+    boolean isLeaseExpired(long nowNanos) {
+        TrackingPeriod.Report latest = period == null ? null : period.latestReport();
+        return latest != null && latest.position() != null && nowNanos - latest.requestedAtNanos() >= leaseNanos;
     }
 }

@@ -1,16 +1,16 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.call.CacheFillRequest;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Freshness;
-import dev.lockstep.client.internal.call.KeepRequest;
 import dev.lockstep.client.internal.command.CommandTraits;
-import dev.lockstep.client.internal.command.Request;
-import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.command.EncodedRequest;
+import dev.lockstep.client.internal.history.CacheValidity;
 import dev.lockstep.client.internal.history.KeyBuckets;
-import dev.lockstep.client.internal.history.ReuseTerms;
-import dev.lockstep.client.internal.near.Trackers;
+import dev.lockstep.client.internal.history.SessionFloors;
+import dev.lockstep.client.internal.near.NearCacheRegistry;
+import dev.lockstep.client.internal.path.CallDispatcher;
 import dev.lockstep.client.internal.path.ClientCore;
-import dev.lockstep.client.internal.path.CommandPath;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.output.MapOutput;
 import io.lettuce.core.output.ValueOutput;
@@ -31,11 +31,12 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads through a view, and returns the values again without asking a server, for as long as the view's promise holds. This is the
- * core of a near cache. Applications use {@code NearCache} of the module lockstep-nearcache instead.
+ * The core of a near (in-process) cache. Reads through a {@link View}, caches the values, and serves them while they meet the view's
+ * consistency level. Redis invalidates them through {@code CLIENT TRACKING}. Applications use {@code NearCache} of the module
+ * lockstep-nearcache instead.
  *
- * <p>The user provides the map for the values, and so decides how many are kept. The map may drop any value at any time, but must not
- * change one. Thread-safe. The user must close this object, before or after the {@link Lockstep}.
+ * <p>The user provides the map for the entries, and so decides their number. The map may evict any entry at any time, but must not change
+ * one. Thread-safe. The user must close this object, before or after the {@link Lockstep}.
  *
  * @param <K> key type
  * @param <V> value type
@@ -44,53 +45,54 @@ public final class TrackedReads<K, V> implements AutoCloseable {
 
     private final ClientCore core;
     private final RedisCodec<K, ?> codec;
-    private final Question<K, V> question;
-    private final CommandPath path;
-    private final Trackers.Reader reader = new Reader();
-    private final Shelf<V> shelf;
-    private final Floors floors;
+    private final ReadCommandFactory<K, V> commandFactory;
+    private final CallDispatcher dispatcher;
+    private final NearCacheRegistry.Listener invalidationListener = new InvalidationListener();
+    private final NearCacheStore<V> store;
+    /** What the view's session has seen of each shard, and its unanswered writes. */
+    private final SessionFloors floors;
+
     private final boolean readsOwnWrites;
 
     private final long leaseNanos;
-    private final long ageNanos;
-    private final LongAdder losses = new LongAdder();
-    /** The keys that are being read. */
-    private final ConcurrentMap<Object, UnderWay<V>> underWay = new ConcurrentHashMap<>();
+    private final long maxAgeNanos;
+    private final LongAdder shardInvalidations = new LongAdder();
+    private final ConcurrentMap<Object, InFlightRead<V>> inFlightByKey = new ConcurrentHashMap<>();
 
     private volatile boolean closed;
 
     /** A read that other callers may wait for. */
-    private record UnderWay<V>(long beganAt, CompletableFuture<@Nullable V> answer) {}
+    private record InFlightRead<V>(long startedAtNanos, CompletableFuture<@Nullable V> result) {}
 
     /** The command that reads a key. */
-    private interface Question<K, V> {
-        AsyncCommand<K, ?, V> of(K key);
+    private interface ReadCommandFactory<K, V> {
+        AsyncCommand<K, ?, V> create(K key);
 
         /** Turns the reply into the value that callers get. */
-        default @Nullable V answer(@Nullable V told) {
-            return told;
+        default @Nullable V toValue(@Nullable V reply) {
+            return reply;
         }
     }
 
     /**
-     * Begins to keep the values of a view's reads.
+     * Starts caching the values of a view's reads.
      *
-     * @param kept the map for the values. Its keys are the view's keys, with a byte array wrapped in a {@link ByteBuffer}
-     * @param lease how old the primary's last sign of life may be. A view with bounded staleness limits this to its bound
-     * @param age how long after its read a value may be returned at most
-     * @throws IllegalArgumentException if the view reads only from the primary. An invalidation may arrive after the reply to the
-     *     write that caused it, so a kept value is never as fresh as the primary's
+     * @param entries the map for the values. Its keys are the view's keys, with a byte array wrapped in a {@link ByteBuffer}
+     * @param lease the maximum age of the primary's last heartbeat reply. A view with bounded staleness limits this to its bound
+     * @param maxAge how long after its read a value may be returned
+     * @throws IllegalArgumentException if the view reads only from the primary. An invalidation may arrive after the reply to the write
+     *     that caused it, so a cached value is never as fresh as the primary's
      */
     public static <K, V> TrackedReads<K, V> over(
-            View<K, V> view, ConcurrentMap<Object, Tracked<V>> kept, Duration lease, Duration age) {
+            View<K, V> view, ConcurrentMap<Object, Tracked<V>> entries, Duration lease, Duration maxAge) {
         RedisCodec<K, V> codec = view.codec();
-        return begin(
+        return start(
                 view,
                 key -> new AsyncCommand<>(
                         new Command<>(CommandType.GET, new ValueOutput<>(codec), new CommandArgs<>(codec).addKey(key))),
-                kept,
+                entries,
                 lease,
-                age);
+                maxAge);
     }
 
     /**
@@ -99,65 +101,65 @@ public final class TrackedReads<K, V> implements AutoCloseable {
      * @throws IllegalArgumentException if the view reads only from the primary
      */
     public static <K, V> TrackedReads<K, Map<K, V>> overHashes(
-            View<K, V> view, ConcurrentMap<Object, Tracked<Map<K, V>>> kept, Duration lease, Duration age) {
+            View<K, V> view, ConcurrentMap<Object, Tracked<Map<K, V>>> entries, Duration lease, Duration maxAge) {
         RedisCodec<K, V> codec = view.codec();
-        return begin(
+        return start(
                 view,
-                new Question<K, Map<K, V>>() {
+                new ReadCommandFactory<K, Map<K, V>>() {
                     @Override
-                    public AsyncCommand<K, ?, Map<K, V>> of(K key) {
+                    public AsyncCommand<K, ?, Map<K, V>> create(K key) {
                         return new AsyncCommand<>(new Command<>(
                                 CommandType.HGETALL, new MapOutput<>(codec), new CommandArgs<>(codec).addKey(key)));
                     }
 
                     @Override
-                    public @Nullable Map<K, V> answer(@Nullable Map<K, V> told) {
-                        return told == null || told.isEmpty() ? null : Collections.unmodifiableMap(told);
+                    public @Nullable Map<K, V> toValue(@Nullable Map<K, V> reply) {
+                        return reply == null || reply.isEmpty() ? null : Collections.unmodifiableMap(reply);
                     }
                 },
-                kept,
+                entries,
                 lease,
-                age);
+                maxAge);
     }
 
-    private static <K, V> TrackedReads<K, V> begin(
+    private static <K, V> TrackedReads<K, V> start(
             View<K, ?> view,
-            Question<K, V> question,
-            ConcurrentMap<Object, Tracked<V>> kept,
+            ReadCommandFactory<K, V> commandFactory,
+            ConcurrentMap<Object, Tracked<V>> entries,
             Duration lease,
-            Duration age) {
+            Duration maxAge) {
         if (!view.policy().readsReplicas()) {
             throw new IllegalArgumentException(
                     "A near cache cannot be as fresh as Consistency.primary() promises: the invalidation"
                             + " may arrive after the reply to a write. Use session(), replica(), or"
                             + " reading(Consistency.boundedStaleness(…))");
         }
-        TrackedReads<K, V> reads = new TrackedReads<>(view, question, kept, lease, age);
-        reads.core.routes.track(reads.reader);
+        TrackedReads<K, V> reads = new TrackedReads<>(view, commandFactory, entries, lease, maxAge);
+        reads.core.routes.addNearCache(reads.invalidationListener);
         return reads;
     }
 
     private TrackedReads(
             View<K, ?> view,
-            Question<K, V> question,
-            ConcurrentMap<Object, Tracked<V>> kept,
+            ReadCommandFactory<K, V> commandFactory,
+            ConcurrentMap<Object, Tracked<V>> entries,
             Duration lease,
-            Duration age) {
-        this.question = question;
+            Duration maxAge) {
+        this.commandFactory = commandFactory;
         Freshness freshness = view.policy().freshness();
         floors = view.policy().floors();
         readsOwnWrites = freshness.level() == Freshness.Level.SESSION;
         core = view.core();
         codec = view.codec();
-        path = core.path(view.policy(), codec);
-        shelf = new Shelf<>(kept, core.routes.trackers.reports());
+        dispatcher = core.newDispatcher(view.policy(), codec);
+        store = new NearCacheStore<>(entries, core.routes.nearCaches.reportSequence());
         leaseNanos = freshness.level() == Freshness.Level.BOUNDED
                 ? Math.min(lease.toNanos(), freshness.bound().toNanos())
                 : lease.toNanos();
-        ageNanos = age.toNanos();
+        maxAgeNanos = maxAge.toNanos();
     }
 
-    /** The kept value of a key, if it may be returned now; null otherwise. Sends nothing to a server. */
+    /** Returns the key's cached entry if it is valid now; null otherwise. Sends nothing to a server. */
     public @Nullable Tracked<V> current(K key) {
         return find(key, null);
     }
@@ -167,20 +169,20 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         return find(key, session.floors());
     }
 
-    private @Nullable Tracked<V> find(K key, @Nullable Floors session) {
-        // Before the look-up, since a write raises the floor before it stops being pending.
+    private @Nullable Tracked<V> find(K key, @Nullable SessionFloors session) {
+        // Checked before the lookup, since a write advances the session's position before it stops being pending.
         boolean writing =
                 (readsOwnWrites && hasPendingWrite(floors, key)) || (session != null && hasPendingWrite(session, key));
-        return closed || writing ? null : shelf.current(name(key), core.now(), session);
+        return closed || writing ? null : store.getIfValid(toMapKey(key), core.nowNanos(), session);
     }
 
-    private boolean hasPendingWrite(Floors session, K key) {
+    private boolean hasPendingWrite(SessionFloors session, K key) {
         Thread thread = core.environment.scheduler().currentThread();
-        if (!session.pendingWrites.overlap(thread, KeyBuckets.ALL)) {
+        if (!session.pendingWrites.hasWriteTo(thread, KeyBuckets.ALL)) {
             return false; // saves nearly all hits the encoding of their key
         }
-        Call read = call(question.of(key), 0);
-        return read == null || session.pendingWrites.overlap(thread, read.buckets);
+        Call read = newCall(commandFactory.create(key), 0);
+        return read == null || session.pendingWrites.hasWriteTo(thread, read.buckets);
     }
 
     /**
@@ -191,45 +193,46 @@ public final class TrackedReads<K, V> implements AutoCloseable {
     public CompletionStage<@Nullable V> read(K key) {
         if (hasPendingWrite(floors, key)) {
             // This read follows the write, so it neither joins another thread's nor makes one wait.
-            return send(key, core.now(), false);
+            return send(key, core.nowNanos(), false);
         }
-        return read(key, ownName(key), core.now());
+        return read(key, toCopiedMapKey(key), core.nowNanos());
     }
 
-    private CompletionStage<@Nullable V> read(K key, Object name, long askedAt) {
-        UnderWay<V> mine = new UnderWay<>(core.now(), new CompletableFuture<>());
-        UnderWay<V> other = closed ? null : underWay.putIfAbsent(name, mine);
-        if (other == null) {
-            return send(key, askedAt, true).whenComplete((value, failure) -> {
-                underWay.remove(name, mine);
-                end(mine.answer, value, failure);
+    private CompletionStage<@Nullable V> read(K key, Object mapKey, long requestedAtNanos) {
+        InFlightRead<V> ownRead = new InFlightRead<>(core.nowNanos(), new CompletableFuture<>());
+        InFlightRead<V> otherRead = closed ? null : inFlightByKey.putIfAbsent(mapKey, ownRead);
+        if (otherRead == null) {
+            return send(key, requestedAtNanos, true).whenComplete((value, failure) -> {
+                inFlightByKey.remove(mapKey, ownRead);
+                complete(ownRead.result, value, failure);
             });
         }
-        if (other.beganAt - askedAt > 0) {
-            return join(other.answer, key, askedAt);
+        if (otherRead.startedAtNanos - requestedAtNanos > 0) {
+            return join(otherRead.result, key, requestedAtNanos);
         }
         // The other read's value may be too old for this caller, or may not be kept. Then one of the waiting callers
         // reads again for all of them.
-        CompletionStage<@Nullable V> afterOther = other.answer
+        CompletionStage<@Nullable V> afterOther = otherRead
+                .result
                 .handle((value, failure) -> current(key))
-                .thenCompose(brought -> brought == null
-                        ? read(key, name, askedAt)
-                        : CompletableFuture.completedFuture(brought.value()));
-        return core.deadlines.hasLimiter() ? join(afterOther, key, askedAt) : afterOther;
+                .thenCompose(cached -> cached == null
+                        ? read(key, mapKey, requestedAtNanos)
+                        : CompletableFuture.completedFuture(cached.value()));
+        return core.deadlines.hasLimiter() ? join(afterOther, key, requestedAtNanos) : afterOther;
     }
 
-    /** Takes the reply of a read that began after this call, and so is fresh enough. That read may have more time left, though. */
-    private CompletionStage<@Nullable V> join(CompletionStage<@Nullable V> other, K key, long askedAt) {
-        AsyncCommand<K, ?, V> command = question.of(key);
-        Call neverSent = call(command, askedAt);
-        if (neverSent != null) {
-            core.deadlines.add(neverSent);
+    /** Shares the result of a read that started after this call, and so is fresh enough, but enforces this call's own deadline. */
+    private CompletionStage<@Nullable V> join(CompletionStage<@Nullable V> otherRead, K key, long requestedAtNanos) {
+        AsyncCommand<K, ?, V> command = commandFactory.create(key);
+        Call timeoutOnlyCall = newCall(command, requestedAtNanos);
+        if (timeoutOnlyCall != null) {
+            core.deadlines.add(timeoutOnlyCall);
         }
-        other.whenComplete((value, failure) -> end(command, value, failure));
+        otherRead.whenComplete((value, failure) -> complete(command, value, failure));
         return command;
     }
 
-    private void end(CompletableFuture<@Nullable V> read, @Nullable V value, @Nullable Throwable failure) {
+    private void complete(CompletableFuture<@Nullable V> read, @Nullable V value, @Nullable Throwable failure) {
         if (failure == null) {
             read.complete(value);
         } else {
@@ -238,15 +241,15 @@ public final class TrackedReads<K, V> implements AutoCloseable {
     }
 
     /** Null if the codec cannot encode the key. The command has failed then. */
-    private @Nullable Call call(AsyncCommand<K, ?, V> command, long askedAt) {
+    private @Nullable Call newCall(AsyncCommand<K, ?, V> command, long requestedAtNanos) {
         try {
-            Request request = Request.of(command);
-            Call call = path.call(
+            EncodedRequest request = EncodedRequest.of(command);
+            Call call = dispatcher.newCall(
                     command,
                     request,
                     CommandTraits.of(command),
-                    core.routes.sharded() ? request.firstSlot() : Call.NO_CLUSTER);
-            call.deadline = askedAt + call.policy.timeoutNanos();
+                    core.routes.isCluster() ? request.firstSlot() : Call.NO_CLUSTER);
+            call.deadlineNanos = requestedAtNanos + call.policy.timeoutNanos();
             return call;
         } catch (NotSentException e) {
             command.completeExceptionally(e);
@@ -254,104 +257,105 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         }
     }
 
-    private CompletionStage<@Nullable V> send(K key, long askedAt, boolean coalesced) {
-        AsyncCommand<K, ?, V> command = question.of(key);
-        Call call = call(command, askedAt);
+    private CompletionStage<@Nullable V> send(K key, long requestedAtNanos, boolean coalesced) {
+        AsyncCommand<K, ?, V> command = commandFactory.create(key);
+        Call call = newCall(command, requestedAtNanos);
         if (call == null) {
             return command;
         }
         call.coalesced = coalesced;
-        if (closed || !survivesCodec(key, call.request)) {
-            path.submit(call, null);
-            return command.thenApply(question::answer);
+        if (closed || !roundTripsThroughCodec(key, call.request)) {
+            dispatcher.submit(call, null);
+            return command.thenApply(commandFactory::toValue);
         }
-        Object name = ownName(key);
-        Tracked<V> place = shelf.reserve(name);
-        KeepRequest keep = new KeepRequest(leaseNanos, ageNanos);
-        call.keep = keep;
-        CompletionStage<@Nullable V> read = command.thenApply(question::answer).whenComplete((value, failure) -> {
-            ReuseTerms terms = failure == null ? keep.terms() : null;
-            shelf.arrived(name, place, terms == null ? null : new Tracked<>(value, terms));
-        });
-        path.submit(call, null);
+        Object mapKey = toCopiedMapKey(key);
+        Tracked<V> placeholder = store.putPlaceholder(mapKey);
+        CacheFillRequest fill = new CacheFillRequest(leaseNanos, maxAgeNanos);
+        call.cacheFill = fill;
+        CompletionStage<@Nullable V> read = command.thenApply(commandFactory::toValue)
+                .whenComplete((value, failure) -> {
+                    CacheValidity validity = failure == null ? fill.validity() : null;
+                    store.completeLoad(mapKey, placeholder, validity == null ? null : new Tracked<>(value, validity));
+                });
+        dispatcher.submit(call, null);
         return read;
     }
 
     /** Whether the codec decodes the key's bytes to the same key. Otherwise its invalidations would not be recognised. */
-    private boolean survivesCodec(K key, Request request) {
-        return name(key).equals(readName(request.arguments().get(0)));
+    private boolean roundTripsThroughCodec(K key, EncodedRequest request) {
+        return toMapKey(key).equals(decodeMapKey(request.arguments().get(0)));
     }
 
     /** Null if the codec cannot decode the key, which then belongs to another near cache. */
-    private @Nullable Object readName(ByteBuffer key) {
+    private @Nullable Object decodeMapKey(ByteBuffer key) {
         try {
-            return name(codec.decodeKey(key));
+            return toMapKey(codec.decodeKey(key));
         } catch (RuntimeException e) {
             return null;
         }
     }
 
-    /** Drops the key's kept value, and does not keep the value of a read that is in flight. */
+    /** Removes the key's cached value, and prevents a read in flight from caching its result. */
     public void forget(K key) {
-        shelf.forget(name(key));
+        store.remove(toMapKey(key));
     }
 
     /** As {@link #forget}, for each key whose encoded form matches. */
-    @SuppressWarnings("unchecked") // see name()
+    @SuppressWarnings("unchecked") // see toMapKey()
     public void forgetIf(Predicate<ByteBuffer> encodedKeys) {
-        shelf.forgetIf(name -> encodedKeys.test(
-                name instanceof ByteBuffer bytes ? bytes.asReadOnlyBuffer() : codec.encodeKey((K) name)));
+        store.removeIf(mapKey -> encodedKeys.test(
+                mapKey instanceof ByteBuffer bytes ? bytes.asReadOnlyBuffer() : codec.encodeKey((K) mapKey)));
     }
 
     /** Wraps an array, since arrays do not compare by content. */
-    private Object name(K key) {
+    private Object toMapKey(K key) {
         return key instanceof byte[] bytes ? ByteBuffer.wrap(bytes) : key;
     }
 
-    private Object ownName(K key) {
+    private Object toCopiedMapKey(K key) {
         return key instanceof byte[] bytes ? ByteBuffer.wrap(bytes.clone()) : key;
     }
 
     /** How many values were dropped because a server reported their keys as changed, expired or evicted. */
     public long changes() {
-        return shelf.changed.sum();
+        return store.invalidations.sum();
     }
 
     /** How often all values of a shard were dropped, because a connection was lost, a primary replaced or a server flushed. */
     public long losses() {
-        return losses.sum();
+        return shardInvalidations.sum();
     }
 
-    /** How many values were not returned because their primary had given no sign of life within the lease. */
+    /** How many cached values were not returned because their primary had not answered a heartbeat within the lease. */
     public long lapses() {
-        return shelf.lapsed.sum();
+        return store.leaseExpirations.sum();
     }
 
-    /** Keeps the methods that the lanes call out of the public API. */
-    private final class Reader implements Trackers.Reader {
+    /** A separate class, so that these callbacks stay out of the public API. */
+    private final class InvalidationListener implements NearCacheRegistry.Listener {
         @Override
         public long leaseNanos() {
             return leaseNanos;
         }
 
         @Override
-        public void changed(ByteBuffer key) {
-            Object name = readName(key);
-            if (name != null) {
-                shelf.changed(name);
+        public void onKeyInvalidated(ByteBuffer key) {
+            Object mapKey = decodeMapKey(key);
+            if (mapKey != null) {
+                store.invalidate(mapKey);
             }
         }
 
         @Override
-        public void lost() {
-            losses.increment();
+        public void onShardInvalidated() {
+            shardInvalidations.increment();
         }
     }
 
-    /** Stops keeping values. Later reads are plain reads of the view. */
+    /** Stops caching. Later reads are plain reads of the view. */
     @Override
     public void close() {
         closed = true;
-        core.routes.untrack(reader);
+        core.routes.removeNearCache(invalidationListener);
     }
 }

@@ -3,7 +3,8 @@ package dev.lockstep.client;
 import dev.lockstep.topology.NodeAddress;
 
 /**
- * A setting under which a server may claim data that it lacks. Lockstep's reports of lost writes may then be wrong.
+ * A server setting under which the replication offset may cover data that the server lacks. Lockstep's reports of lost writes may then be
+ * wrong.
  *
  * @param node the server
  * @param name the setting's name in the server's configuration

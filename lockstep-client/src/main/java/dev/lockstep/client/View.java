@@ -1,6 +1,6 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.call.CallPolicy;
 import dev.lockstep.client.internal.path.Batch;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.ViewConnection;
@@ -36,11 +36,11 @@ import org.jspecify.annotations.Nullable;
 public final class View<K, V> {
 
     private final ClientCore core;
-    private final Policy policy;
+    private final CallPolicy policy;
     private final RedisCodec<K, V> codec;
     private volatile @Nullable Facade<K, V> facade;
 
-    View(ClientCore core, Policy policy, RedisCodec<K, V> codec) {
+    View(ClientCore core, CallPolicy policy, RedisCodec<K, V> codec) {
         this.core = core;
         this.policy = policy;
         this.codec = codec;
@@ -75,7 +75,7 @@ public final class View<K, V> {
      * @return the replies in the order of the calls, with an exception in the place of each call that failed
      */
     public List<@Nullable Object> batch(Consumer<RedisAsyncCommands<K, V>> calls) {
-        Batch batch = new Batch(core.path(policy, codec), core.newQueue());
+        Batch batch = new Batch(core.newDispatcher(policy, codec), core.newQueue());
         calls.accept(new Batched.Commands<>(facade(), codec, batch::add));
         return batch.run();
     }
@@ -88,19 +88,19 @@ public final class View<K, V> {
      * same keys, not even a blocking one. Calls do not wait for {@code flushCommands()}.
      */
     public StatefulRedisConnection<K, V> connection() {
-        Facade<K, V> own = make(false);
-        own.activated();
-        return own;
+        Facade<K, V> connection = newFacade(false);
+        connection.activated();
+        return connection;
     }
 
     /** The same view with another consistency for its reads. */
     public View<K, V> reading(Consistency consistency) {
-        return new View<>(core, policy.reading(consistency.freshness), codec);
+        return new View<>(core, policy.withFreshness(consistency.freshness), codec);
     }
 
     /** The same view with another timeout, which includes the wait for a failover. It is accurate to about 5 ms. */
     public View<K, V> within(Duration timeout) {
-        return new View<>(core, policy.within(timeout), codec);
+        return new View<>(core, policy.withTimeout(timeout), codec);
     }
 
     /** The timeout that a call gets now. With {@link Lockstep.Builder#waitForFailover}, it follows the servers' configuration. */
@@ -110,20 +110,20 @@ public final class View<K, V> {
 
     /** The same view with another durability: a write returns only once enough replicas hold it. */
     public View<K, V> writing(Durability durability) {
-        return new View<>(core, policy.writing(durability.confirmation), codec);
+        return new View<>(core, policy.withDurability(durability.requirement), codec);
     }
 
-    /** The same view with another policy for acknowledged writes that a failover took back. */
+    /** The same view with another policy for acknowledged writes that a failover has lost. */
     public View<K, V> repairing(RepairPolicy choice) {
-        return new View<>(core, policy.repairing(choice), codec);
+        return new View<>(core, policy.withRepair(choice), codec);
     }
 
-    /** The same view with another reaction when a failover has taken back what its session had seen. */
+    /** The same view with another reaction when a failover has rolled back data that its session had seen. */
     public View<K, V> onRollback(OnRollback choice) {
         if (choice == OnRollback.FAIL) {
-            policy.floors().wantPositions();
+            policy.floors().enablePositionTracking();
         }
-        return new View<>(core, policy.onRollback(choice), codec);
+        return new View<>(core, policy.withOnRollback(choice), codec);
     }
 
     /** The same view with keys and values of other types. */
@@ -158,7 +158,7 @@ public final class View<K, V> {
         return core;
     }
 
-    Policy policy() {
+    CallPolicy policy() {
         return policy;
     }
 
@@ -167,23 +167,24 @@ public final class View<K, V> {
     }
 
     private Facade<K, V> facade() {
-        Facade<K, V> known = facade;
-        if (known == null) {
+        Facade<K, V> cached = facade;
+        if (cached == null) {
             // Two threads may each make a facade. That is harmless, since both are alike.
-            known = make(true);
-            facade = known;
+            cached = newFacade(true);
+            facade = cached;
         }
-        return known;
+        return cached;
     }
 
-    private Facade<K, V> make(boolean shared) {
-        return core.facade(new ViewConnection(core.path(policy, codec), core.newQueue(), shared), codec, policy);
+    private Facade<K, V> newFacade(boolean shared) {
+        return core.newFacade(
+                new ViewConnection(core.newDispatcher(policy, codec), core.newQueue(), shared), codec, policy);
     }
 
     @Override
     public String toString() {
         return "View[reads " + policy.freshness() + (policy.waitForReplica() ? " from a replica" : "") + ", writes "
-                + policy.confirmation() + ", within "
-                + Durations.text(policy.timeoutNanos()) + "]";
+                + policy.durability() + ", within "
+                + Durations.format(policy.timeoutNanos()) + "]";
     }
 }

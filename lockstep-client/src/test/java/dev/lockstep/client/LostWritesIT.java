@@ -232,7 +232,8 @@ class LostWritesIT {
 
     private void awaitNothingRemembered() {
         await().atMost(Duration.ofSeconds(10))
-                .until(() -> cache.primary().core().routes.all().get(0).losses.isEmpty());
+                .until(() ->
+                        cache.primary().core().routes.shards().get(0).lostWrites.isEmpty());
     }
 
     @Test

@@ -251,7 +251,7 @@ class ReadAvailabilityIT {
             first.primary().sync().set("a", "0");
             SessionToken token = first.token();
             SessionToken ofEarlierRelease = SessionToken.parse(token.toString().replaceFirst("~slots-f{16}.*", ""));
-            assertThat(ofEarlierRelease.seen()).hasSize(1);
+            assertThat(ofEarlierRelease.positionsByShard()).hasSize(1);
             assertThat(first.floors())
                     .extracting("byShard", InstanceOfAssertFactories.MAP)
                     .hasSize(1);
@@ -269,7 +269,7 @@ class ReadAvailabilityIT {
             unused.kill();
             token = write(cache, token);
             ofEarlierRelease = write(cache, ofEarlierRelease);
-            assertThat(token.seen()).hasSize(2);
+            assertThat(token.positionsByShard()).hasSize(2);
             assertThat(cache.newSession(token).session().sync().get("b")).isEqualTo("1");
             // It does not say that no slot has moved there.
             assertWaits(cache.newSession(ofEarlierRelease).session(), "b");
@@ -285,18 +285,18 @@ class ReadAvailabilityIT {
                 var near = TrackedReads.over(cache.session(), new ConcurrentHashMap<>(), NEVER, NEVER)) {
             cache.primary().sync().set("b", "1");
             Session user = cache.newSession();
-            assertThat(user.token().seen()).containsOnlyKeys(SlotLabels.OTHERS_UNSEEN);
+            assertThat(user.token().positionsByShard()).containsOnlyKeys(SlotLabels.OTHERS_UNSEEN);
             await().atMost(BOUND)
                     .until(() ->
                             near.read("b").toCompletableFuture().join() != null && near.current("b", user) != null);
-            assertThat(user.token().seen()).hasSize(2);
+            assertThat(user.token().positionsByShard()).hasSize(2);
 
             int slot = SlotHash.getSlot("b");
             assertThat(redis.moveSlots(redis.primary(slot), redis.primary(SlotHash.getSlot("a")), List.of(slot))
                             .run())
                     .isTrue();
             assertThat(cache.primary().sync().get("b")).isEqualTo("1");
-            assertThat(user.token().seen()).doesNotContainKey(SlotLabels.OTHERS_UNSEEN);
+            assertThat(user.token().positionsByShard()).doesNotContainKey(SlotLabels.OTHERS_UNSEEN);
         }
     }
 

@@ -33,7 +33,7 @@ class SessionTokenTest {
         String stored = Files.readString(Path.of("src/test/resources/stored/df8f11e3/token.txt"))
                 .strip();
 
-        assertThat(SessionToken.parse(stored).seen())
+        assertThat(SessionToken.parse(stored).positionsByShard())
                 .isEqualTo(Map.of(
                         "my~master /ü",
                         new Position(HISTORY, 123_456_789_012L),
@@ -43,7 +43,7 @@ class SessionTokenTest {
 
     @Test
     void aSessionThatHasSeenNothingHasATokenToo() {
-        assertThat(SessionToken.parse(new SessionToken(Map.of()).toString()).seen())
+        assertThat(SessionToken.parse(new SessionToken(Map.of()).toString()).positionsByShard())
                 .isEmpty();
     }
 

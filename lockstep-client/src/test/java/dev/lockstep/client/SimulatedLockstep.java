@@ -1,9 +1,9 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.replica.ReplicaPreference;
-import dev.lockstep.client.internal.route.Routes;
+import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Events;
 import dev.lockstep.client.internal.runtime.Limits;
@@ -16,26 +16,26 @@ import java.util.function.Function;
 /** The client as {@link Lockstep} puts it together, but in an environment that the simulation supplies. */
 public final class SimulatedLockstep {
 
-    private final Listeners listeners;
+    private final EventPublisher listeners;
     private final ClientCore core;
 
     public SimulatedLockstep(
             Function<Events, Environment> environment, Limits limits, LockstepListener listener, OnRollback choice) {
-        listeners = new Listeners(List.of(listener));
-        Floors floors = listeners.sharedFloors(choice);
+        listeners = new EventPublisher(List.of(listener));
+        SessionFloors floors = listeners.newSharedFloors(choice);
         core = new ClientCore(environment.apply(listeners), limits, ReplicaPreference.NONE, Map.of(), choice, floors);
     }
 
     public void follow(Topology topology) {
-        core.routes.follow(topology);
+        core.routes.update(topology);
     }
 
-    public Routes routes() {
+    public RoutingTable routes() {
         return core.routes;
     }
 
     public boolean callsWait() {
-        return core.deadlines.areOpen();
+        return core.deadlines.hasPendingCalls();
     }
 
     public View<String, String> primary() {
@@ -43,7 +43,7 @@ public final class SimulatedLockstep {
     }
 
     public View<String, String> replica() {
-        return new View<>(core, core.policy.readingReplicas(true), StringCodec.UTF8);
+        return new View<>(core, core.policy.withSessionReads(true), StringCodec.UTF8);
     }
 
     public Session newSession() {

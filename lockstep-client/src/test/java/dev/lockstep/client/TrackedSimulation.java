@@ -1,11 +1,11 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.CacheValidity;
 import dev.lockstep.client.internal.history.KeyBuckets;
 import dev.lockstep.client.internal.history.Lineage;
-import dev.lockstep.client.internal.history.ReuseTerms;
+import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.history.TrackingPeriod;
-import dev.lockstep.client.internal.near.Tracking;
+import dev.lockstep.client.internal.near.TrackingState;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Every message waits in its queue until an event delivers it, so replies, invalidations, reports and look-ups meet in every order.
  * Each hit is checked against what the servers acknowledged, and the first broken invariant is the result. The classes under test are
- * real: {@link Shelf}, {@link Tracked}, {@link Tracking}, {@link TrackingPeriod}, {@link Lineage}.
+ * real: {@link NearCacheStore}, {@link Tracked}, {@link TrackingState}, {@link TrackingPeriod}, {@link Lineage}.
  */
 final class TrackedSimulation implements TrackingPeriod.Shard {
 
@@ -105,7 +105,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
     private final HistoryGraph histories = new HistoryGraph();
     private final AtomicLong reports = new AtomicLong();
     private final ConcurrentHashMap<Object, Tracked<Integer>> kept = new ConcurrentHashMap<>();
-    private final Shelf<Integer> shelf = new Shelf<>(kept, reports);
+    private final NearCacheStore<Integer> shelf = new NearCacheStore<>(kept, reports);
     private final List<List<Ack>> acks = new ArrayList<>();
     private final Map<Integer, Long> expiryOf = new HashMap<>();
     private final Set<Integer> lost = new HashSet<>();
@@ -118,7 +118,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
     // The client
     private Server believed = primary;
     private Lineage lineage = new Lineage(new Position(primary.history, 0), histories);
-    private @Nullable Tracking tracking;
+    private @Nullable TrackingState tracking;
     private final Deque<Object> requests = new ArrayDeque<>();
     private final Deque<Object> replies = new ArrayDeque<>();
     private final List<Arrival> arrivals = new ArrayList<>();
@@ -215,7 +215,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
     }
 
     @Override
-    public boolean isCovered(Floors session, TrackingPeriod.Report report) {
+    public boolean tryAdvanceSession(SessionFloors session, TrackingPeriod.Report report) {
         throw new UnsupportedOperationException("There is one session here");
     }
 
@@ -358,20 +358,20 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
         requests.clear();
         replies.clear();
         believed.tracked.clear();
-        tracking = new Tracking(this, reports);
+        tracking = new TrackingState(this, reports);
     }
 
     /** One that is not known to be worth anything is asked for again; now and then one that is on its way, too. */
     private void miss(int key) {
         Tracked<Integer> found = kept.get(key);
         boolean asked = found != null && found.value() == null;
-        if (asked ? random.nextInt(8) == 0 : found == null || !found.holds(now, reports.get(), null)) {
+        if (asked ? random.nextInt(8) == 0 : found == null || !found.isValid(now, reports.get(), null)) {
             read(key);
         }
     }
 
     private void read(int key) {
-        Tracked<Integer> place = shelf.reserve(key);
+        Tracked<Integer> place = shelf.putPlaceholder(key);
         TrackingPeriod period = tracking == null ? new TrackingPeriod(this) : tracking.period();
         requests.add(new Batch(List.of(new Read(key, place, now, period, moves, new int[1], new long[1])), now));
     }
@@ -414,13 +414,13 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
     private void messageArrives() {
         Object message = replies.pollFirst();
         if (message instanceof News news) {
-            shelf.changed(news.key);
+            shelf.invalidate(news.key);
         } else if (message instanceof NewsOfEverything && tracking != null) {
             if (bug != Bug.IGNORES_THE_NEWS_OF_EVERYTHING) {
-                tracking.everythingChanged();
+                tracking.invalidateAll();
             }
         } else if (message instanceof Told told && tracking != null) {
-            boolean sound = tracking.reported(told.info, told.batch.askedAt) != null;
+            boolean sound = tracking.onReplicationInfo(told.info, told.batch.askedAt) != null;
             for (Read read : told.batch.reads) {
                 boolean counts = sound && read.answer[0] != NONE;
                 arrivals.add(new Arrival(read, counts ? new Tracked<>(read.answer[0], terms(read)) : null));
@@ -436,9 +436,9 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
         return one != null && lineage.reaches(one, other) ? one : other;
     }
 
-    private ReuseTerms terms(Read read) {
+    private CacheValidity terms(Read read) {
         boolean expires = read.ttl[0] != Long.MAX_VALUE && bug != Bug.IGNORES_THE_TIME_TO_LIVE;
-        return new ReuseTerms(
+        return new CacheValidity(
                 read.period,
                 0,
                 expires ? read.askedAt + read.ttl[0] : Long.MAX_VALUE / 2,
@@ -458,7 +458,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
             if (bug == Bug.IGNORES_THE_PLACE && arrival.value != null) {
                 kept.put(arrival.read.key, arrival.value);
             } else {
-                shelf.arrived(arrival.read.key, arrival.read.place, arrival.value);
+                shelf.completeLoad(arrival.read.key, arrival.read.place, arrival.value);
             }
         }
     }
@@ -471,7 +471,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
         lineage = new Lineage(new Position(primary.history, 0), histories);
         connect();
         positionUnknown = false;
-        if (seenPosition != null && !lineage.survives(seenPosition)) {
+        if (seenPosition != null && !lineage.contains(seenPosition)) {
             seenPosition = null;
         }
         for (int key = 0; key < KEYS; key++) { // the session is told
@@ -497,7 +497,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
         }
         Lookup lookup = lookups.remove(random.nextInt(lookups.size()));
         if (lookup.found == null
-                || !lookup.found.holds(lookup.at, lookup.number, null)
+                || !lookup.found.isValid(lookup.at, lookup.number, null)
                 || lookup.found.value() == null) {
             return;
         }

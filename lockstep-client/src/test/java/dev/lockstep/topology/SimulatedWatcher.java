@@ -5,11 +5,11 @@ import dev.lockstep.client.internal.runtime.Scheduler;
 import dev.lockstep.client.internal.runtime.TopologySource;
 import dev.lockstep.topology.internal.connect.Dialer;
 import dev.lockstep.topology.internal.connect.ProbeSockets;
-import dev.lockstep.topology.internal.observe.Observation;
-import dev.lockstep.topology.internal.probe.ClientPace;
+import dev.lockstep.topology.internal.observe.TopologyTracker;
+import dev.lockstep.topology.internal.probe.ClientPollSchedule;
 import dev.lockstep.topology.internal.probe.NodeAliases;
 import dev.lockstep.topology.internal.probe.ProbeContext;
-import dev.lockstep.topology.internal.probe.SharedValues;
+import dev.lockstep.topology.internal.probe.WeakInterner;
 import io.lettuce.core.resource.ClientResources;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletionStage;
@@ -26,7 +26,7 @@ public final class SimulatedWatcher implements TopologySource {
     private final Scheduler scheduler;
     private final ProbeSockets.Network network;
     private final ProbeContext context;
-    private final Observation observation;
+    private final TopologyTracker observation;
     private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
     private long turnAt = Long.MAX_VALUE;
 
@@ -40,18 +40,19 @@ public final class SimulatedWatcher implements TopologySource {
         this.network = new ProbeSockets.Network(scheduler, connect);
         this.context = new ProbeContext(
                 deployment,
-                new Dialer(deployment, ProbeSockets.CLIENT, true, Deployment::asCluster, Deployment::withoutGreeting),
+                new Dialer(deployment, ProbeSockets.CLIENT, true, Deployment::asCluster, Deployment::withoutHandshake),
                 ProbeSockets.CLIENT,
                 ProbeSockets.CLIENT,
                 this::execute,
-                scheduler::now,
+                scheduler::nowNanos,
                 new HistoryGraph(),
                 new NodeAliases(),
-                new SharedValues(),
-                new ClientPace(deployment, deployment.hasHeartbeat(), callsWait, () -> true, scheduler.now()),
+                new WeakInterner(),
+                new ClientPollSchedule(
+                        deployment, deployment.hasHeartbeat(), callsWait, () -> true, scheduler.nowNanos()),
                 false,
-                deployment.firstSeedWrites());
-        this.observation = new Observation(context, (before, after) -> {
+                deployment.isFirstSeedWriter());
+        this.observation = new TopologyTracker(context, (before, after) -> {
             if (after.version() != before.version()) {
                 listener.accept(after);
             }
@@ -70,10 +71,10 @@ public final class SimulatedWatcher implements TopologySource {
     }
 
     private void turnIn(long nanos) {
-        long at = scheduler.now() + nanos;
+        long at = scheduler.nowNanos() + nanos;
         if (at < turnAt) {
             turnAt = at;
-            scheduler.later(nanos, () -> {
+            scheduler.schedule(nanos, () -> {
                 if (turnAt == at) {
                     turn();
                 }
@@ -89,11 +90,11 @@ public final class SimulatedWatcher implements TopologySource {
             task.run();
         }
         // A real turn takes time, so one that is due at once cannot stop the clock.
-        turnIn(Math.max(10_000, observation.turn(news)));
+        turnIn(Math.max(10_000, observation.runCycle(news)));
     }
 
     @Override
-    public int slots() {
+    public int slotCount() {
         return 0;
     }
 
@@ -108,47 +109,47 @@ public final class SimulatedWatcher implements TopologySource {
     }
 
     @Override
-    public String problem() {
+    public String discoveryError() {
         return "";
     }
 
     @Override
-    public NodeAddress known(NodeAddress named) {
-        return context.names().known(named);
+    public NodeAddress canonicalAddress(NodeAddress named) {
+        return context.aliases().canonical(named);
     }
 
     @Override
-    public void suspect(NodeAddress node, String why) {
+    public void requestProbe(NodeAddress node, String why) {
         observation.suspect(node, why);
     }
 
     @Override
-    public void learn(NodeAddress address, ReplicationInfo seen) {
-        observation.learn(address, seen);
+    public void reportInfo(NodeAddress address, ReplicationInfo seen) {
+        observation.onReplicationInfo(address, seen);
     }
 
     @Override
-    public void landed(NodeAddress address, boolean expected, ReplicationInfo seen) {
-        observation.landed(address, expected, seen);
+    public void reportConnection(NodeAddress address, boolean expected, ReplicationInfo seen) {
+        observation.onNewConnection(address, expected, seen);
     }
 
     @Override
-    public boolean isWeighingRival() {
-        return observation.isWeighingRival();
+    public boolean isEvaluatingCompetingPrimary() {
+        return observation.hasUnpublishedPrimaryMismatch();
     }
 
     @Override
-    public long dialPause() {
-        return context.pace().dialPause(Integer.MAX_VALUE, true);
+    public long reconnectDelayNanos() {
+        return context.schedule().dialDelayNanos(Integer.MAX_VALUE, true);
     }
 
     @Override
-    public long questionPause() {
-        return context.pace().questionPause();
+    public long pollDelayNanos() {
+        return context.schedule().replicaQueryDelayNanos();
     }
 
     @Override
-    public boolean isGreeted() {
+    public boolean supportsHandshake() {
         return true;
     }
 

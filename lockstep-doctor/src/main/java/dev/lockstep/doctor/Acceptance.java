@@ -9,11 +9,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A finding that the user knows of, and lives with. It stays visible, but raises no alarm and fails no check.
+ * The user's suppression of a known {@link Finding}, as given with {@code --accept}. The finding stays visible, but raises no alarm and
+ * fails no check.
  *
- * @param name of the deployment, the copy or the backup; null for all
- * @param place a server, the finding's {@code where}, or the moment of lost data; null for every place
- * @param until null for good
+ * @param name the monitored deployment, copy or backup; null for all
+ * @param code the code of the findings to accept
+ * @param place a server address, the finding's {@code where}, or the time of a data loss; null for all
+ * @param until when it expires; null for never
  */
 public record Acceptance(
         @Nullable String name,
@@ -29,22 +31,23 @@ public record Acceptance(
 
     /** Throws an {@link IllegalArgumentException} if it is for none of these names. */
     public void requireAmong(List<String> names) {
-        if (name != null && !names.contains(name)) { // not quoted, since a slip may have put a URI there
+        // the name is not echoed: by mistake it may be a URI with a password
+        if (name != null && !names.contains(name)) {
             throw new IllegalArgumentException("--accept " + code
                     + " has an unknown name before its '='. Expected one of: " + String.join(", ", names));
         }
     }
 
-    /** One that accepts this finding now, and does so longest. */
+    /** Of the acceptances that match this finding now, the one that expires last. */
     public static Optional<Acceptance> of(List<Acceptance> all, String name, Finding finding, Instant now) {
         return all.stream()
                 .filter(each -> each.covers(name, finding, now))
                 .max(Comparator.comparing(Acceptance::until, Comparator.nullsLast(Comparator.naturalOrder())));
     }
 
-    private boolean covers(String of, Finding finding, Instant now) {
+    private boolean covers(String targetName, Finding finding, Instant now) {
         return code.equals(finding.code())
-                && (name == null || name.equals(of))
+                && (name == null || name.equals(targetName))
                 && (until == null || now.isBefore(until))
                 && (place == null
                         || place.equals(finding.server())

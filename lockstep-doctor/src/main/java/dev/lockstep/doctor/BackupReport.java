@@ -10,13 +10,14 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What was found in the folder of one backup. The caller reads the folder, and this type decides what is wrong.
+ * The health of one backup folder. The caller reads the folder, and this type derives the findings. A "moment" is a point in time to which
+ * the backup can be restored; it is "sound" if its files are intact.
  *
- * @param deployment whose data it holds; null if the folder is no backup, or cannot be read
+ * @param deployment whose data it holds; null if the folder is not a backup, or cannot be read
  * @param latest its last sound moment; null if it has none
- * @param ageSeconds of that moment
- * @param gaps how many times since the oldest moment cannot be restored
- * @param upload null unless the backup hands its files on
+ * @param ageSeconds the age of that moment
+ * @param gaps how many periods since the oldest moment cannot be restored
+ * @param upload null unless the backup's files are uploaded elsewhere
  */
 public record BackupReport(
         String folder,
@@ -39,9 +40,9 @@ public record BackupReport(
             "backup-stale");
 
     /** A clock that is less ahead does no harm. */
-    private static final Duration CLOCKS_APART = Duration.ofMinutes(5);
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(5);
 
-    /** Of a backup that hands no files on. */
+    /** For a backup without an upload. */
     public BackupReport(
             String folder,
             @Nullable String deployment,
@@ -55,13 +56,13 @@ public record BackupReport(
     }
 
     /**
-     * How far the program that uploads a backup has got.
+     * The progress of the user's program that uploads the backup.
      *
-     * @param since when that program was first given
-     * @param lagSeconds by how much the copy is meant to be behind at most
-     * @param reaches the latest moment that the copy can restore; null if there is none
-     * @param failingSince null unless its last call failed
-     * @param failure what was seen then
+     * @param since when that program was first configured
+     * @param lagSeconds the intended maximum lag of the uploaded copy
+     * @param reaches the latest moment that the uploaded copy can restore; null if there is none
+     * @param failingSince null unless its last run failed
+     * @param failure the error of that run
      */
     public record Upload(
             Instant since,
@@ -105,27 +106,27 @@ public record BackupReport(
         return withFindings(List.copyOf(all));
     }
 
-    /** @param mostAge how old the last sound moment may be */
-    public static BackupReport of(String folder, Content content, Duration mostAge, Instant now) {
-        return of(folder, content, null, mostAge, now);
+    /** @param maxAge how old the last sound moment may be */
+    public static BackupReport of(String folder, Content content, Duration maxAge, Instant now) {
+        return of(folder, content, null, maxAge, now);
     }
 
-    /** @param mostAge also how long an upload may fail, or be later than its lag allows */
+    /** @param maxAge also how long an upload may fail, or be later than its lag allows */
     public static BackupReport of(
-            String folder, Content content, @Nullable Upload upload, Duration mostAge, Instant now) {
+            String folder, Content content, @Nullable Upload upload, Duration maxAge, Instant now) {
         List<Finding> findings = new ArrayList<>();
         Instant latest = content.latest;
-        Long age = null;
+        Long secondsOld = null;
         if (latest == null) {
-            findings.add(none(
+            findings.add(noBackupFinding(
                     folder,
                     folder + " has no sound moment",
                     "Read the log of lockstep backup. Its first moment comes once every shard has sent a snapshot."));
         } else {
             // The clock of the machine that makes the backup may be ahead.
-            age = Math.max(0, Duration.between(latest, now).toSeconds());
-            if (latest.plus(mostAge).isBefore(now)) {
-                findings.add(old(folder, latest, age));
+            secondsOld = Math.max(0, Duration.between(latest, now).toSeconds());
+            if (latest.plus(maxAge).isBefore(now)) {
+                findings.add(tooOldFinding(folder, latest, secondsOld));
             } else if (isInFuture(latest, now)) {
                 findings.add(finding(
                         "backup-in-future",
@@ -135,12 +136,12 @@ public record BackupReport(
                         "Correct the clock of the machine that runs lockstep backup, and let it take a new moment."));
             }
         }
-        if (upload != null && isBehind(upload, latest, mostAge, now)) {
+        if (upload != null && isBehind(upload, latest, maxAge, now)) {
             findings.add(
                     finding(
                             "backup-upload-behind",
                             folder,
-                            "the uploaded copy of " + folder + " " + reach(upload)
+                            "the uploaded copy of " + folder + " " + describeProgress(upload)
                                     + (upload.failure == null ? "" : ", and " + upload.failure),
                             "The loss of this machine would cost all that the copy lacks",
                             "Mend the program of --after; the log of lockstep backup has its output. If you upload no more, delete the file .uploaded in the folder."));
@@ -160,7 +161,7 @@ public record BackupReport(
                 content.deployment,
                 content.oldest,
                 latest,
-                age,
+                secondsOld,
                 content.bytes,
                 content.gaps,
                 List.copyOf(findings),
@@ -169,68 +170,68 @@ public record BackupReport(
 
     /** Whether a moment is so far ahead of this clock that its age is not known. */
     public static boolean isInFuture(Instant moment, Instant now) {
-        return moment.isAfter(now.plus(CLOCKS_APART));
+        return moment.isAfter(now.plus(MAX_CLOCK_SKEW));
     }
 
-    private static boolean isBehind(Upload upload, @Nullable Instant latest, Duration mostAge, Instant now) {
+    private static boolean isBehind(Upload upload, @Nullable Instant latest, Duration maxAge, Instant now) {
         Duration lag = Duration.ofSeconds(upload.lagSeconds);
-        Duration patience = Collections.min(List.of(lag, mostAge));
+        Duration tolerance = Collections.min(List.of(lag, maxAge));
         Instant reaches = Objects.requireNonNullElse(upload.reaches, upload.since);
         return (upload.failingSince != null
-                        && upload.failingSince.plus(patience).isBefore(now))
-                || (latest != null && reaches.plus(lag).plus(patience).isBefore(latest));
+                        && upload.failingSince.plus(tolerance).isBefore(now))
+                || (latest != null && reaches.plus(lag).plus(tolerance).isBefore(latest));
     }
 
-    private static String reach(Upload upload) {
+    private static String describeProgress(Upload upload) {
         return upload.reaches == null ? "has no moment" : "reaches up to " + upload.reaches;
     }
 
     /** The folder is missing, or no backup has been started in it. */
     public static BackupReport absent(String folder) {
-        return without(
+        return emptyReport(
                 folder,
-                none(
+                noBackupFinding(
                         folder,
                         "there is no backup in " + folder,
                         "Start lockstep backup with this folder as --dir, or name the folder that it has."));
     }
 
     /** The folder may hold a backup, but the caller cannot tell. */
-    public static BackupReport unreadable(String folder, String why) {
-        return without(
+    public static BackupReport unreadable(String folder, String reason) {
+        return emptyReport(
                 folder,
                 finding(
                         "backup-unreadable",
                         folder,
-                        why,
+                        reason,
                         "Nobody would notice if the backup stopped",
                         "Check the folder's disk. Run this command as the user of lockstep backup, and with the same release or a later one."));
     }
 
-    private static BackupReport without(String folder, Finding why) {
-        return new BackupReport(folder, null, null, null, null, null, null, List.of(why));
+    private static BackupReport emptyReport(String folder, Finding reason) {
+        return new BackupReport(folder, null, null, null, null, null, null, List.of(reason));
     }
 
-    private static Finding none(String folder, String seen, String cure) {
+    private static Finding noBackupFinding(String folder, String observed, String fix) {
         return finding(
                 "no-backup",
                 folder,
-                seen,
+                observed,
                 "Data that is deleted by mistake or lost with its servers cannot be restored",
-                cure);
+                fix);
     }
 
-    private static Finding old(String folder, Instant latest, long age) {
+    private static Finding tooOldFinding(String folder, Instant latest, long secondsOld) {
         return finding(
                 "backup-old",
                 folder,
-                "the last sound moment in " + folder + " is " + text(age) + " old",
+                "the last sound moment in " + folder + " is " + formatAge(secondsOld) + " old",
                 "A restore would lack all that was written since " + latest,
                 "Start lockstep backup again, or remove the cause that its log names. If it runs only at intervals, raise --backup-age.");
     }
 
-    private static Finding finding(String code, String folder, String seen, String matters, String cure) {
-        return new Finding(code, Severity.WARN, folder, null, null, seen, matters, cure);
+    private static Finding finding(String code, String folder, String observed, String impact, String fix) {
+        return new Finding(code, Severity.WARN, folder, null, null, observed, impact, fix);
     }
 
     /** One line for people. */
@@ -238,11 +239,11 @@ public record BackupReport(
         return "Backup in " + folder + ": "
                 + (ageSeconds == null
                         ? "no sound moment is known"
-                        : "sound up to " + latest + ", " + text(ageSeconds) + " ago, of " + deployment)
-                + (upload == null ? "" : ". The uploaded copy " + reach(upload));
+                        : "sound up to " + latest + ", " + formatAge(ageSeconds) + " ago, of " + deployment)
+                + (upload == null ? "" : ". The uploaded copy " + describeProgress(upload));
     }
 
-    private static String text(long seconds) {
+    private static String formatAge(long seconds) {
         if (seconds < 2 * 3_600) {
             return seconds < 120 ? seconds + " s" : seconds / 60 + " min";
         }

@@ -1,10 +1,10 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Question.MAP;
-import static dev.lockstep.doctor.Question.SETTINGS;
-import static dev.lockstep.doctor.Question.STATE;
+import static dev.lockstep.doctor.Query.CLUSTER_INFO;
+import static dev.lockstep.doctor.Query.CLUSTER_NODES;
+import static dev.lockstep.doctor.Query.SETTINGS;
 
-import dev.lockstep.doctor.Rule.Notes;
+import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.SlotRange;
@@ -13,37 +13,43 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** Whether a Redis Cluster serves all slots, and its nodes agree on their owners. */
+/**
+ * Health check rules on whether a Redis Cluster serves all slots, and its nodes agree on their owners. Each rule reads the collected server
+ * replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only printed.
+ */
 final class ClusterRules {
 
-    private static final int MAJORITY_NEEDS = 3;
-    private static final long SHORT_MILLIS = 500;
-    private static final long LONG_MILLIS = 60_000;
+    private static final int MIN_PRIMARIES = 3;
+    private static final long MIN_NODE_TIMEOUT_MILLIS = 500;
+    private static final long MAX_NODE_TIMEOUT_MILLIS = 60_000;
 
     static final List<Rule> ALL = List.of(
-            Rule.now("uncovered-slots", Set.of(), ClusterRules::uncovered),
-            Rule.now("cluster-down", Set.of(STATE), ClusterRules::down),
-            Rule.now("open-slots", Set.of(MAP), ClusterRules::open),
-            Rule.now("disputed-slots", Set.of(MAP), ClusterRules::disputed),
-            Rule.of("few-primaries", Set.of(), ClusterRules::fewPrimaries),
-            Rule.of("node-timeout", Set.of(SETTINGS), ClusterRules::nodeTimeout));
+            Rule.ofState("uncovered-slots", Set.of(), ClusterRules::uncoveredSlots),
+            Rule.ofState("cluster-down", Set.of(CLUSTER_INFO), ClusterRules::clusterDown),
+            Rule.ofState("open-slots", Set.of(CLUSTER_NODES), ClusterRules::openSlots),
+            Rule.ofState("disputed-slots", Set.of(CLUSTER_NODES), ClusterRules::disputedSlots),
+            Rule.ofConfig("few-primaries", Set.of(), ClusterRules::fewPrimaries),
+            Rule.ofConfig("node-timeout", Set.of(SETTINGS), ClusterRules::nodeTimeout));
 
     private ClusterRules() {}
 
     /** Whether the deployment is a cluster whose shards are known. */
     private static boolean hasKnownShards(ObservedFacts facts) {
-        return facts.isCluster() && facts.problem().isEmpty();
+        return facts.isCluster() && facts.discoveryError().isEmpty();
     }
 
-    /** The command that settles the slots' owners. It waits for a node that hangs, and would give away the slots of a dead one. */
-    private static String fix(ObservedFacts facts) {
-        boolean allAnswer = facts.topology().shards().stream()
+    /**
+     * Suggests {@code redis-cli --cluster fix}, but only if all nodes are reachable: it would hang on a frozen node, and reassign the slots
+     * of a dead one.
+     */
+    private static String slotFix(ObservedFacts facts) {
+        boolean allReachable = facts.topology().shards().stream()
                 .flatMap(shard -> shard.nodes())
                 .allMatch(Node::reachable);
         return facts.servers()
-                .filter(server -> allAnswer)
+                .filter(server -> allReachable)
                 .findFirst()
-                .map(server -> Cure.ofChoice(
+                .map(server -> FixText.ofOptIn(
                         "If no resharding is under way: this moves keys, and asks before it gives a slot without an owner to a node",
                         facts.cli()
                                 .cluster("fix "
@@ -52,21 +58,21 @@ final class ClusterRules {
                         "Start the nodes that do not answer, or have the others forget them (CLUSTER FORGET). Then ask again");
     }
 
-    private static void uncovered(ObservedFacts facts, Notes notes) {
+    private static void uncoveredSlots(ObservedFacts facts, Reporter reporter) {
         List<SlotRange> missing = facts.topology().uncovered();
         if (hasKnownShards(facts) && !missing.isEmpty()) {
-            notes.error(
-                    Place.CLUSTER,
+            reporter.error(
+                    Location.CLUSTER,
                     "no shard owns slots " + SlotRange.text(missing),
                     "Calls to their keys fail; with cluster-require-full-coverage yes, the default, all calls do",
-                    fix(facts));
+                    slotFix(facts));
         }
     }
 
-    private static void down(ObservedFacts facts, Notes notes) {
+    private static void clusterDown(ObservedFacts facts, Reporter reporter) {
         facts.servers()
-                .filter(Server::shutOut)
-                .forEach(node -> notes.error(
+                .filter(Server::clusterDown)
+                .forEach(node -> reporter.error(
                         node.where(),
                         node.where() + " takes its cluster to be down",
                         "Calls to it fail (CLUSTERDOWN)",
@@ -74,64 +80,68 @@ final class ClusterRules {
                                 + " 10000 above the others"));
     }
 
-    private static void open(ObservedFacts facts, Notes notes) {
-        slots(
-                facts.slots().open(),
+    private static void openSlots(ObservedFacts facts, Reporter reporter) {
+        reportSlots(
+                facts.slotAnomalies().migrating(),
                 " has not finished moving slots ",
                 "Their keys lie on two nodes, and commands with several of them fail",
                 facts,
-                notes);
+                reporter);
     }
 
-    private static void disputed(ObservedFacts facts, Notes notes) {
-        slots(
-                facts.slots().disputed(),
+    private static void disputedSlots(ObservedFacts facts, Reporter reporter) {
+        reportSlots(
+                facts.slotAnomalies().disputed(),
                 " names another owner than most nodes do for slots ",
                 "The nodes redirect applications to each other, and some write to a node that loses the slot",
                 facts,
-                notes);
+                reporter);
     }
 
-    private static void slots(
-            Map<String, BitSet> doubts, String seen, String matters, ObservedFacts facts, Notes notes) {
+    private static void reportSlots(
+            Map<String, BitSet> slotsByNode, String observed, String impact, ObservedFacts facts, Reporter reporter) {
         facts.servers().forEach(node -> {
-            BitSet slots = doubts.get(node.address().toString());
+            BitSet slots = slotsByNode.get(node.address().toString());
             if (slots != null) {
-                notes.error(
-                        node.where(), node.where() + seen + SlotRange.text(SlotRange.of(slots)), matters, fix(facts));
+                reporter.error(
+                        node.where(),
+                        node.where() + observed + SlotRange.text(SlotRange.of(slots)),
+                        impact,
+                        slotFix(facts));
             }
         });
     }
 
-    private static void fewPrimaries(ObservedFacts facts, Notes notes) {
+    private static void fewPrimaries(ObservedFacts facts, Reporter reporter) {
         long owners = facts.topology().shards().stream()
                 .filter(shard -> !shard.slots().isEmpty())
                 .count();
-        if (hasKnownShards(facts) && owners < MAJORITY_NEEDS) {
-            notes.warn(
-                    Place.CLUSTER,
+        if (hasKnownShards(facts) && owners < MIN_PRIMARIES) {
+            reporter.warn(
+                    Location.CLUSTER,
                     "the cluster has too few primaries: " + owners + " own slots",
                     "A failover needs the votes of a majority of them: when one dies, none is left to agree",
                     "Have three or more: add-node of redis-cli --cluster, then rebalance");
         }
     }
 
-    private static void nodeTimeout(ObservedFacts facts, Notes notes) {
+    private static void nodeTimeout(ObservedFacts facts, Reporter reporter) {
         if (!facts.isCluster()) {
             return;
         }
         facts.servers().forEach(node -> {
-            long millis = node.settings().number("cluster-node-timeout", SHORT_MILLIS);
-            if (millis < SHORT_MILLIS || millis > LONG_MILLIS) {
-                notes.warn(
+            long millis = node.settings().number("cluster-node-timeout", MIN_NODE_TIMEOUT_MILLIS);
+            if (millis < MIN_NODE_TIMEOUT_MILLIS || millis > MAX_NODE_TIMEOUT_MILLIS) {
+                reporter.warn(
                         node.where(),
-                        node.where() + " takes a node for dead too " + (millis < SHORT_MILLIS ? "soon" : "late")
-                                + ": cluster-node-timeout is " + millis + " ms",
-                        millis < SHORT_MILLIS
+                        node.where() + " takes a node for dead too "
+                                + (millis < MIN_NODE_TIMEOUT_MILLIS ? "soon" : "late") + ": cluster-node-timeout is "
+                                + millis + " ms",
+                        millis < MIN_NODE_TIMEOUT_MILLIS
                                 ? "A slow command looks like a dead node and causes a needless failover,"
                                         + " which may lose writes"
                                 : "When a primary dies, no node serves its slots for that long",
-                        node.set("cluster-node-timeout", "5000"));
+                        node.configSetFix("cluster-node-timeout", "5000"));
             }
         });
     }

@@ -27,11 +27,11 @@ record Fields(Map<String, String> values) {
     }
 
     /** A whole number; {@code otherwise} if there is none. */
-    long number(String name, long otherwise) {
+    long number(String name, long defaultValue) {
         try {
             return Long.parseLong(text(name));
         } catch (NumberFormatException e) {
-            return otherwise;
+            return defaultValue;
         }
     }
 }

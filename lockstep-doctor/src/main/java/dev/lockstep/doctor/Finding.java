@@ -3,17 +3,16 @@ package dev.lockstep.doctor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One thing that is wrong.
+ * A problem that a health check has found, with its impact and its fix.
  *
- * @param code names the rule, such as {@code no-replica}; stays the same over releases
- * @param where what it is about, for people: a server, a shard or {@code the deployment}
- * @param shard the name of the shard that it is about; null if about none, or several
- * @param server the address of the server that it is about; null if about none, or several
- * @param seen what the servers said
- * @param matters what is lost or old because of it, and when
- * @param cure how to fix it. Each {@code redis-cli} command has a line of its own, uses the URI's user and TLS settings, and takes
- *     the password from {@code REDISCLI_AUTH}. A command that risks data or changes a limit begins with {@code #}, and
- *     runs without it
+ * @param code identifies the rule, such as {@code no-replica}; stable across releases
+ * @param where the display name of what is affected: a server, a shard or {@code the deployment}
+ * @param shard the affected shard's name; null if none, or several
+ * @param server the affected server's address; null if none, or several
+ * @param seen what was observed
+ * @param matters the impact: what is lost or stale because of it, and when
+ * @param cure how to fix it. Each {@code redis-cli} command has a line of its own, uses the URI's user and TLS settings, and takes the
+ *     password from {@code REDISCLI_AUTH}. A command that risks data or changes a limit is commented out with {@code #}
  */
 public record Finding(
         String code,

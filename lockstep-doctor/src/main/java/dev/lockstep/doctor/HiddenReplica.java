@@ -10,16 +10,20 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A server behind a single address, which the other servers name by an inner address. Clients need not reach it, so its silence is no
- * fault. In a Sentinel group or a cluster it would be one: clients must reach the server once it is the primary.
+ * A replica behind a standalone endpoint, such as a managed service, that its primary lists under an internal address which this process
+ * cannot reach. Clients need not reach it, so that is not a fault. In a Sentinel group or a cluster it would be: clients must reach the
+ * server once it is promoted.
  *
- * @param listed what its primary says of it; null while no primary says that it is in step
+ * @param listed its entry in the primary's INFO; null while no primary lists it
  * @param lagBytes how much of the primary's stream it has not acknowledged; null without {@code listed}
  */
 public record HiddenReplica(
         @Nullable AttachedReplica listed, @Nullable Long lagBytes) {
 
-    /** Empty if the node has ever answered, if the user gave its address, or if its primary says that it is not in step or has long missed it. */
+    /**
+     * Classifies a node. Empty if it has ever replied, if the user gave its address, or if its primary reports it as out of sync or has not
+     * listed it for long.
+     */
     public static Optional<HiddenReplica> of(Deployment deployment, Shard shard, Node node) {
         if (deployment.mode() != Deployment.Mode.STANDALONE
                 || deployment.seeds().contains(node.address())
@@ -27,16 +31,16 @@ public record HiddenReplica(
             return Optional.empty();
         }
         Node primary = shard.primary();
-        ReplicationInfo leads = primary != null && primary.reachable() ? primary.info() : null;
-        Optional<AttachedReplica> listed = Stream.ofNullable(leads)
+        ReplicationInfo primaryInfo = primary != null && primary.reachable() ? primary.info() : null;
+        Optional<AttachedReplica> listed = Stream.ofNullable(primaryInfo)
                 .flatMap(info -> info.replicas().stream())
                 .filter(replica -> replica.address().equals(node.address()))
                 .findFirst();
-        if (leads == null || listed.isEmpty()) {
+        if (primaryInfo == null || listed.isEmpty()) {
             // In a failover nobody lists it, and it may be the very server to which the address leads next.
             return Optional.of(new HiddenReplica(null, null));
         }
-        long lag = Math.max(0, leads.position().offset() - listed.get().offset());
+        long lag = Math.max(0, primaryInfo.position().offset() - listed.get().offset());
         return shard.hasInStep(node) ? Optional.of(new HiddenReplica(listed.get(), lag)) : Optional.empty();
     }
 

@@ -5,16 +5,19 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * A fault of released servers that loses data, or keeps replicas or sentinels from their work, according to the notes of the release that
- * fixed it.
+ * A bug in Redis or Valkey that loses data or impairs replication or failover, according to the release notes of its fix.
  *
- * @param fixedIn the first release of its line without the bug; other lines have rows of their own
- * @param severity a note if the bug also needs a rare accident
- * @param shows selects the affected data nodes among those with such a release; none if {@code sentinels}
- * @param sentinels whether the bug affects sentinels
- * @param what happens, in one sentence
+ * @param fixedIn the first fixed patch release of one major.minor version; other versions have their own entries
+ * @param severity only a note if the bug needs a rare coincidence
+ * @param affects selects the affected data nodes among those with such a release; none for a Sentinel bug
+ * @param description the effect, in one sentence
  */
-record KnownBug(ServerVersion fixedIn, Severity severity, Predicate<Server> shows, boolean sentinels, String what) {
+record KnownBug(
+        ServerVersion fixedIn,
+        Severity severity,
+        Predicate<Server> affects,
+        boolean affectsSentinels,
+        String description) {
 
     private static final String TRUNCATED =
             "If it dies while it writes a transaction to its file, writes after the restart may be lost in the next one";
@@ -26,7 +29,7 @@ record KnownBug(ServerVersion fixedIn, Severity severity, Predicate<Server> show
     static final List<KnownBug> ALL = List.of(
             redis(
                     "6.2.4",
-                    set("repl-diskless-sync"),
+                    enabled("repl-diskless-sync"),
                     "A primary may crash after a full copy of a replica was broken off"),
             redis("6.2.6", KnownBug::replicates, "CLIENT PAUSE makes the replication offset of a replica wrong"),
             ofSentinels("redis", "6.2.7", "In some containers sentinels cannot elect who carries out a failover"),
@@ -52,42 +55,43 @@ record KnownBug(ServerVersion fixedIn, Severity severity, Predicate<Server> show
             redis("8.2.7", KnownBug::replicates, STALLS),
             redis("8.6.2", KnownBug::replicates, "A replica may crash during a full copy"),
             redis("8.6.4", KnownBug::replicates, STALLS),
-            rare("8.0.11", set("appendonly"), TRUNCATED),
-            rare("8.0.11", set("appendonly"), SKIPPED),
-            rare(
+            rareInValkey("8.0.11", enabled("appendonly"), TRUNCATED),
+            rareInValkey("8.0.11", enabled("appendonly"), SKIPPED),
+            rareInValkey(
                     "8.1.2",
                     KnownBug::replicates,
                     "While clients are paused, as in a planned failover, some commands may be executed all the same"),
-            rare("8.1.10", set("appendonly"), TRUNCATED),
-            rare("8.1.10", set("appendonly"), SKIPPED),
-            rare("9.0.6", set("appendonly"), TRUNCATED),
-            rare("9.0.6", set("appendonly"), SKIPPED),
-            rare(
+            rareInValkey("8.1.10", enabled("appendonly"), TRUNCATED),
+            rareInValkey("8.1.10", enabled("appendonly"), SKIPPED),
+            rareInValkey("9.0.6", enabled("appendonly"), TRUNCATED),
+            rareInValkey("9.0.6", enabled("appendonly"), SKIPPED),
+            rareInValkey(
                     "9.1.1",
-                    set("dual-channel-replication-enabled"),
+                    enabled("dual-channel-replication-enabled"),
                     "Full copies fail if hashes have fields that expire"),
             ofSentinels("valkey", "9.1.1", "A sentinel may crash in a coordinated failover"),
             ofSentinels("valkey", "9.0.1", "If its user lacks +failover on the data nodes, no failover succeeds"),
             new KnownBug(
                     ServerVersion.parse("valkey 9.2.1"),
                     Severity.WARN,
-                    set("dual-channel-replication-enabled"),
+                    enabled("dual-channel-replication-enabled"),
                     false,
                     "A replica may take itself to be in step though its full copy was broken off"));
 
-    private static KnownBug redis(String fixedIn, Predicate<Server> shows, String what) {
-        return new KnownBug(ServerVersion.parse("redis " + fixedIn), Severity.WARN, shows, false, what);
+    private static KnownBug redis(String fixedIn, Predicate<Server> affects, String description) {
+        return new KnownBug(ServerVersion.parse("redis " + fixedIn), Severity.WARN, affects, false, description);
     }
 
-    private static KnownBug rare(String fixedIn, Predicate<Server> shows, String what) {
-        return new KnownBug(ServerVersion.parse("valkey " + fixedIn), Severity.NOTE, shows, false, what);
+    private static KnownBug rareInValkey(String fixedIn, Predicate<Server> affects, String description) {
+        return new KnownBug(ServerVersion.parse("valkey " + fixedIn), Severity.NOTE, affects, false, description);
     }
 
-    private static KnownBug ofSentinels(String product, String fixedIn, String what) {
-        return new KnownBug(ServerVersion.parse(product + " " + fixedIn), Severity.WARN, server -> false, true, what);
+    private static KnownBug ofSentinels(String product, String fixedIn, String description) {
+        return new KnownBug(
+                ServerVersion.parse(product + " " + fixedIn), Severity.WARN, server -> false, true, description);
     }
 
-    private static Predicate<Server> set(String name) {
+    private static Predicate<Server> enabled(String name) {
         return server -> server.settings().is(name, "yes");
     }
 
@@ -99,7 +103,7 @@ record KnownBug(ServerVersion fixedIn, Severity severity, Predicate<Server> show
         return server.info().is("cluster_enabled", "1");
     }
 
-    boolean isIn(ServerVersion release) {
-        return release.isSameLine(fixedIn) && release.patch() < fixedIn.patch();
+    boolean isPresentIn(ServerVersion release) {
+        return release.isSameMinorRelease(fixedIn) && release.patch() < fixedIn.patch();
     }
 }

@@ -20,32 +20,32 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A deployment being watched, and what is wrong with it now. May be asked as often as every second: it asks only questions that
- * change nothing, and says less where a user may not ask one.
+ * Watches one deployment's topology, and runs the doctor's health checks on demand, as often as every second. All queries are read-only,
+ * and checks for which the user lacks permission are skipped.
  */
 public final class Observation implements AutoCloseable {
 
     static final int THREADS = 2;
     /** A running server answers or fails much sooner, but a JVM that has just started may be slow to notice. */
-    private static final Duration TIME_TO_ASK = Duration.ofSeconds(10);
+    private static final Duration FIRST_POLL_TIMEOUT = Duration.ofSeconds(10);
     /** A primary may name a replica by an address that the watcher never lists. */
-    private static final Duration TIME_TO_LIST = Duration.ofSeconds(2);
+    private static final Duration DISCOVERY_TIMEOUT = Duration.ofSeconds(2);
 
     private static final long POLL_MILLIS = 20;
-    private static final long SECOND_LOOK_MILLIS = 1_000;
+    private static final long RECHECK_DELAY_MILLIS = 1_000;
 
     private final Deployment deployment;
-    /** Null if they are those of an {@link Observatory}. */
+    /** Null if the threads are shared through an {@link Observatory}. */
     private final @Nullable NetworkThreads threads;
 
     private final TopologyWatcher watcher;
-    private final Interview interview;
-    private @Nullable Long begun;
+    private final FactCollector collector;
+    private @Nullable Long firstWaitNanos;
 
     /** Begins to watch; {@link #awaitPrimary} says whether there is a primary. */
     public Observation(Deployment deployment) {
         this.deployment = deployment;
-        CertificateWatch certificates = new CertificateWatch();
+        CertificateRecorder certificates = new CertificateRecorder();
         this.threads = NetworkThreads.start(THREADS, certificates);
         boolean opened = false;
         try {
@@ -56,16 +56,16 @@ public final class Observation implements AutoCloseable {
                 threads.close();
             }
         }
-        this.interview = new Interview(watcher, () -> certificates.seen(Instant.now()));
+        this.collector = new FactCollector(watcher, () -> certificates.snapshot(Instant.now()));
     }
 
-    /** With certificates of other deployments among those that were seen. */
-    Observation(Deployment deployment, TopologyWatcher watcher, CertificateWatch certificates) {
+    /** Uses a shared certificate recorder, whose entries are filtered to this deployment's addresses. */
+    Observation(Deployment deployment, TopologyWatcher watcher, CertificateRecorder certificates) {
         this.deployment = deployment;
         this.threads = null;
         this.watcher = watcher;
-        this.interview = new Interview(watcher, () -> {
-            Map<NodeAddress, CertificateLife> own = certificates.seen(Instant.now());
+        this.collector = new FactCollector(watcher, () -> {
+            Map<NodeAddress, CertificateValidity> own = certificates.snapshot(Instant.now());
             own.keySet().retainAll(addresses());
             return own;
         });
@@ -94,34 +94,34 @@ public final class Observation implements AutoCloseable {
 
     /** The present state. The first call waits briefly until every server was asked. */
     public Snapshot snapshot() {
-        ObservedFacts facts = look(Rule.present(), false);
-        return snapshot(facts, Rule.findings(Rule.present(), facts));
+        ObservedFacts facts = collectFacts(Rule.stateRules(), false);
+        return snapshot(facts, Rule.evaluate(Rule.stateRules(), facts));
     }
 
     /** As {@link #snapshot}, without brief states such as a late answer or a moving slot: each finding held a second earlier too. */
     public Snapshot settledSnapshot() {
-        ObservedFacts first = look(Rule.present(), false);
-        if (Rule.findings(Rule.present(), first).isEmpty() && mayMissAReplica(first)) {
-            pause(SECOND_LOOK_MILLIS);
-            first = look(Rule.present(), false);
+        ObservedFacts first = collectFacts(Rule.stateRules(), false);
+        if (Rule.evaluate(Rule.stateRules(), first).isEmpty() && mayMissAReplica(first)) {
+            pause(RECHECK_DELAY_MILLIS);
+            first = collectFacts(Rule.stateRules(), false);
         }
-        if (Rule.findings(Rule.present(), first).isEmpty()) {
+        if (Rule.evaluate(Rule.stateRules(), first).isEmpty()) {
             return snapshot(first, List.of());
         }
-        pause(SECOND_LOOK_MILLIS);
-        ObservedFacts now = look(Rule.present(), false);
-        return snapshot(now, Rule.lasting(Rule.present(), now, first));
+        pause(RECHECK_DELAY_MILLIS);
+        ObservedFacts second = collectFacts(Rule.stateRules(), false);
+        return snapshot(second, Rule.persistentFindings(Rule.stateRules(), second, first));
     }
 
-    /** Between two failing copies a replica is in no list of its primary, and without sentinels no other server remembers it. */
+    /** Between two failing full syncs a replica is not listed by its primary, and without sentinels no other server remembers it. */
     private boolean mayMissAReplica(ObservedFacts facts) {
         return watcher.deployment().mode() == Deployment.Mode.STANDALONE
-                && facts.shards().stream().anyMatch(ShardServers::repeatsFullCopies);
+                && facts.shards().stream().anyMatch(ShardServers::hasRepeatedFullSyncs);
     }
 
     /**
-     * What is wrong with how the deployment is set up: the findings that a snapshot lacks. Takes a second, and tries no login, because
-     * a server would note each refused one in its {@code ACL LOG} again and again.
+     * The findings about the configuration, which a snapshot omits. Takes a second. It tests no logins, since repeated rejections would
+     * fill the servers' {@code ACL LOG}.
      */
     public List<Finding> setUpFindings() {
         return setUpReport().findings();
@@ -129,14 +129,15 @@ public final class Observation implements AutoCloseable {
 
     /** As {@link #setUpFindings}, with those of its rules that could not be checked. */
     public Report setUpReport() {
-        ObservedFacts first = interview.facts(Set.of(Question.INFO), false, System.nanoTime());
-        pause(SECOND_LOOK_MILLIS);
-        List<Rule> rules = Rule.all().stream().filter(rule -> !rule.passing()).toList();
-        ObservedFacts now = look(rules, false);
-        return Report.of(deployment, rules, now, Rule.findings(rules, now.since(first)));
+        ObservedFacts first = collector.collect(Set.of(Query.INFO), false, System.nanoTime());
+        pause(RECHECK_DELAY_MILLIS);
+        List<Rule> rules =
+                Rule.all().stream().filter(rule -> !rule.isStateRule()).toList();
+        ObservedFacts second = collectFacts(rules, false);
+        return Report.of(deployment, rules, second, Rule.evaluate(rules, second.comparedWith(first)));
     }
 
-    /** All that is wrong with the deployment, now and as it is set up. */
+    /** Runs all rules, on both the current state and the configuration. */
     Report examine() {
         try {
             awaitPrimary();
@@ -146,10 +147,10 @@ public final class Observation implements AutoCloseable {
             }
             // The servers that answer are examined anyway. A finding says why there is no primary.
         }
-        ObservedFacts first = look(Rule.present(), true);
-        pause(SECOND_LOOK_MILLIS);
-        ObservedFacts now = look(Rule.all(), true);
-        return Report.of(deployment, Rule.all(), now, Rule.lasting(Rule.all(), now, first));
+        ObservedFacts first = collectFacts(Rule.stateRules(), true);
+        pause(RECHECK_DELAY_MILLIS);
+        ObservedFacts second = collectFacts(Rule.all(), true);
+        return Report.of(deployment, Rule.all(), second, Rule.persistentFindings(Rule.all(), second, first));
     }
 
     private static Snapshot snapshot(ObservedFacts facts, List<Finding> findings) {
@@ -160,19 +161,20 @@ public final class Observation implements AutoCloseable {
                 findings.stream()
                         .filter(finding -> finding.severity() != Severity.NOTE)
                         .toList(),
-                BlindSpots.of(Rule.present(), facts));
+                UncheckedRules.of(Rule.stateRules(), facts));
     }
 
-    private ObservedFacts look(List<Rule> rules, boolean patient) {
-        awaitAnswers();
-        return interview.facts(Rule.needs(rules), patient, System.nanoTime());
+    private ObservedFacts collectFacts(List<Rule> rules, boolean thorough) {
+        awaitDiscovery();
+        return collector.collect(Rule.requiredQueries(rules), thorough, System.nanoTime());
     }
 
-    private void awaitAnswers() {
-        if (begun == null) {
-            begun = System.nanoTime();
+    private void awaitDiscovery() {
+        if (firstWaitNanos == null) {
+            firstWaitNanos = System.nanoTime();
         }
-        while ((!isListed() && isWithin(TIME_TO_LIST)) || (!isAsked() && isWithin(TIME_TO_ASK))) {
+        while ((!areReplicasDiscovered() && isWithin(DISCOVERY_TIMEOUT))
+                || (!areAllPolled() && isWithin(FIRST_POLL_TIMEOUT))) {
             pause(POLL_MILLIS);
         }
     }
@@ -187,20 +189,20 @@ public final class Observation implements AutoCloseable {
     }
 
     private boolean isWithin(Duration time) {
-        return begun != null && System.nanoTime() - begun < time.toNanos();
+        return firstWaitNanos != null && System.nanoTime() - firstWaitNanos < time.toNanos();
     }
 
-    private boolean isAsked() {
+    private boolean areAllPolled() {
         return watcher.sentinels().stream().allMatch(SentinelView::isAsked) && nodes().allMatch(Node::isAsked);
     }
 
     /** Whether the topology has every replica that a primary lists. In a cluster the slot map lists them all. */
-    private boolean isListed() {
+    private boolean areReplicasDiscovered() {
         return watcher.deployment().mode() == Deployment.Mode.CLUSTER
-                || watcher.seen().shards().stream().allMatch(this::isListed);
+                || watcher.seen().shards().stream().allMatch(this::areReplicasDiscovered);
     }
 
-    private boolean isListed(Shard shard) {
+    private boolean areReplicasDiscovered(Shard shard) {
         Node primary = shard.primary();
         if (primary == null || primary.info() == null) {
             return true;

@@ -8,10 +8,10 @@ import dev.lockstep.topology.TopologyMonitor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The threads that many lasting observations share. Closing it ends the observations. */
+/** Creates long-running {@link Observation}s (health checks of one deployment each) that share their threads. Closing it ends them all. */
 public final class Observatory implements AutoCloseable {
 
-    private final CertificateWatch certificates = new CertificateWatch();
+    private final CertificateRecorder certificates = new CertificateRecorder();
     private final NetworkThreads threads = NetworkThreads.start(Observation.THREADS, certificates);
     private final TopologyMonitor monitor = new TopologyMonitor(threads);
 
@@ -20,9 +20,10 @@ public final class Observatory implements AutoCloseable {
         return observe(deployment, reports, null);
     }
 
-    /** The same, and asks each primary about its data. */
-    public Observation observe(Deployment deployment, Consumer<NodeReport> reports, @Nullable DataListener data) {
-        return new Observation(deployment, monitor.watch(deployment, reports, data), certificates);
+    /** As {@link #observe(Deployment, Consumer)}, and also polls each primary's key counts. */
+    public Observation observe(
+            Deployment deployment, Consumer<NodeReport> reports, @Nullable DataListener dataListener) {
+        return new Observation(deployment, monitor.watch(deployment, reports, dataListener), certificates);
     }
 
     @Override

@@ -14,28 +14,28 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * All that the servers of a deployment reported at one moment.
+ * The input of the health check rules: everything that a deployment's servers reported at one moment.
  *
- * @param askedAt monotonic nanoseconds
  * @param topology the topology that the shards come from
- * @param problem why the deployment never had a verified primary; empty if it had
- * @param shards with all servers that are known, those that do not answer as well
- * @param electorate of all sentinels, also where a rule sees only those that answer
+ * @param discoveryError why no primary was ever found; empty if one was
+ * @param shards all known data nodes, reachable or not
+ * @param electorate the counts of all sentinels, even where a rule sees only those that replied
+ * @param trials the results of live tests, such as logins
  * @param certificates those of the servers that use TLS
- * @param withoutConfig whether a data node has ever said that it does not offer CONFIG, and no primary has offered it
+ * @param configUnsupported whether a data node has ever lacked CONFIG, and no primary has supported it
  */
 record ObservedFacts(
         Deployment deployment,
-        long askedAt,
+        long collectedAtNanos,
         Topology topology,
-        String problem,
+        String discoveryError,
         List<ShardServers> shards,
         List<Sentinel> sentinels,
         Electorate electorate,
-        SlotDoubts slots,
-        TrialResults tried,
-        Map<NodeAddress, CertificateLife> certificates,
-        boolean withoutConfig) {
+        SlotAnomalies slotAnomalies,
+        TrialResults trials,
+        Map<NodeAddress, CertificateValidity> certificates,
+        boolean configUnsupported) {
 
     Stream<Server> servers() {
         return shards.stream().flatMap(ShardServers::all);
@@ -45,9 +45,9 @@ record ObservedFacts(
         return servers().filter(Server::isPrimary);
     }
 
-    /** The target settings of this server's shard. */
-    TargetSettings targets(Server server) {
-        return new TargetSettings(shards.stream()
+    /** The recommended settings of this server's shard. */
+    RecommendedSettings targets(Server server) {
+        return new RecommendedSettings(shards.stream()
                 .filter(shard -> shard.name().equals(server.where().shard()))
                 .findFirst()
                 .orElseThrow());
@@ -57,32 +57,34 @@ record ObservedFacts(
         return new WriteCheck(server, targets(server));
     }
 
-    Stream<Answers> answers() {
-        return Stream.concat(servers().map(Server::answers), sentinels.stream().map(Sentinel::answers));
+    Stream<QueryStatus> queryStatuses() {
+        return Stream.concat(
+                servers().map(Server::queryStatus), sentinels.stream().map(Sentinel::queryStatus));
     }
 
     /** Without the servers that are down, which have findings of their own. */
-    Stream<Answers> answersOfRunning() {
+    Stream<QueryStatus> queryStatusesOfRunning() {
         return Stream.concat(
                 servers()
-                        .filter(server ->
-                                server.node().reachable() || !server.answers().isNothing())
-                        .map(Server::answers),
+                        .filter(server -> server.node().reachable()
+                                || !server.queryStatus().hasAllFailed())
+                        .map(Server::queryStatus),
                 sentinels.stream()
                         .filter(sentinel -> sentinel.view().reachable()
-                                || !sentinel.answers().isNothing())
-                        .map(Sentinel::answers));
+                                || !sentinel.queryStatus().hasAllFailed())
+                        .map(Sentinel::queryStatus));
     }
 
     boolean isCluster() {
         return deployment.mode() == Deployment.Mode.CLUSTER;
     }
 
-    Optional<HiddenReplica> hidden(ShardServers shard, Server replica) {
+    /** Present if the replica is only unreachable because it has a provider's internal address. */
+    Optional<HiddenReplica> asHiddenReplica(ShardServers shard, Server replica) {
         return HiddenReplica.of(deployment, shard.shard(), replica.node());
     }
 
-    /** For lines that people type. */
+    /** Builds the redis-cli commands that fixes suggest. */
     RedisCli cli() {
         return RedisCli.of(deployment);
     }
@@ -95,9 +97,9 @@ record ObservedFacts(
 
     /** Whether the servers name each other by other addresses than those by which this process reaches them. */
     boolean isTranslated() {
-        Stream<Fields> named =
-                Stream.concat(servers().map(Server::info), sentinels.stream().map(Sentinel::group));
-        return named.flatMap(ObservedFacts::addresses)
+        Stream<Fields> replies =
+                Stream.concat(servers().map(Server::info), sentinels.stream().map(Sentinel::masterFields));
+        return replies.flatMap(ObservedFacts::addresses)
                 .anyMatch(address ->
                         !deployment.addressTranslation().apply(address).equals(address));
     }
@@ -109,38 +111,40 @@ record ObservedFacts(
                 .map(names -> new NodeAddress(fields.text(names.get(0)), (int) fields.number(names.get(1), 0)));
     }
 
-    /** Without the servers that did not answer one of these questions. */
-    ObservedFacts answering(Set<Question> questions) {
+    /** A copy without the servers at which one of these queries failed. */
+    ObservedFacts onlyServersAnswering(Set<Query> queries) {
         return with(
-                server -> Optional.of(server).filter(each -> each.answers().answered(questions)),
+                server -> Optional.of(server).filter(each -> each.queryStatus().hasSucceeded(queries)),
                 sentinels.stream()
-                        .filter(sentinel -> sentinel.answers().answered(questions))
+                        .filter(sentinel -> sentinel.queryStatus().hasSucceeded(queries))
                         .toList(),
-                slots);
+                slotAnomalies);
     }
 
-    /** The same with what has been written since an earlier moment, and without doubts that were not there then. */
-    ObservedFacts since(ObservedFacts before) {
+    /** A copy with write rates measured against earlier facts, and only the slot anomalies that both have. */
+    ObservedFacts comparedWith(ObservedFacts before) {
         Map<NodeAddress, Server> earlier =
                 before.servers().collect(Collectors.toMap(Server::address, Function.identity(), (one, same) -> one));
         return with(
-                server -> Optional.of(server.since(earlier.get(server.address()), askedAt - before.askedAt)),
+                server -> Optional.of(
+                        server.comparedWith(earlier.get(server.address()), collectedAtNanos - before.collectedAtNanos)),
                 sentinels,
-                slots.since(before.slots));
+                slotAnomalies.intersect(before.slotAnomalies));
     }
 
-    private ObservedFacts with(Function<Server, Optional<Server>> change, List<Sentinel> others, SlotDoubts doubts) {
+    private ObservedFacts with(
+            Function<Server, Optional<Server>> change, List<Sentinel> newSentinels, SlotAnomalies anomalies) {
         return new ObservedFacts(
                 deployment,
-                askedAt,
+                collectedAtNanos,
                 topology,
-                problem,
+                discoveryError,
                 shards.stream().map(shard -> shard.with(change)).toList(),
-                others,
+                newSentinels,
                 electorate,
-                doubts,
-                tried,
+                anomalies,
+                trials,
                 certificates,
-                withoutConfig);
+                configUnsupported);
     }
 }

@@ -5,12 +5,19 @@ import dev.lockstep.topology.internal.ProblemText;
 import java.util.List;
 import java.util.Map;
 
-/** The client's promises that do not hold, in the words of a tool that may log in as another user than the application does. */
+/**
+ * Describes, for command-line reports, the client guarantees ({@link Promise}) that do not hold on a deployment. If a permission is the
+ * cause, it adds that the application may log in as another user than the tool.
+ */
 public final class Promises {
 
     private Promises() {}
 
-    /** Paragraphs for people; none if all promises hold. */
+    /**
+     * Returns paragraphs of text; none if all guarantees hold.
+     *
+     * @param unkept the guarantees that do not hold, each with its reason
+     */
     public static List<String> describe(Map<Promise, String> unkept) {
         if (unkept.isEmpty()) {
             return List.of();

@@ -1,9 +1,9 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Question.INFO;
-import static dev.lockstep.doctor.Question.SETTINGS;
+import static dev.lockstep.doctor.Query.INFO;
+import static dev.lockstep.doctor.Query.SETTINGS;
 
-import dev.lockstep.doctor.Rule.Notes;
+import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -14,32 +14,35 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Whether the servers are of releases that work, and work together. */
+/**
+ * Health check rules on known bugs in the servers' versions, and on their compatibility. Each rule reads the collected server replies, and
+ * reports findings as (location, observation, impact, fix). Commands in a fix are only printed.
+ */
 final class ReleaseRules {
 
     static final List<Rule> ALL = List.of(
-            Rule.of("releases-differ", Set.of(INFO), ReleaseRules::differ),
-            Rule.of("known-bug", Set.of(INFO, SETTINGS), ReleaseRules::knownBugs));
+            Rule.ofConfig("releases-differ", Set.of(INFO), ReleaseRules::releasesDiffer),
+            Rule.ofConfig("known-bug", Set.of(INFO, SETTINGS), ReleaseRules::knownBugs));
 
-    private static final Comparator<ServerVersion> BY_LINE =
+    private static final Comparator<ServerVersion> BY_MAJOR_MINOR =
             Comparator.comparingInt(ServerVersion::major).thenComparingInt(ServerVersion::minor);
 
     private ReleaseRules() {}
 
-    private static void differ(ObservedFacts facts, Notes notes) {
+    private static void releasesDiffer(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             for (Server server : shard.all().toList()) {
                 shard.all()
                         .filter(other -> !canFollow(release(server), release(other)))
-                        .max(Comparator.comparing(ReleaseRules::release, BY_LINE))
-                        .ifPresent(other -> cannotFollow(server, other, notes));
+                        .max(Comparator.comparing(ReleaseRules::release, BY_MAJOR_MINOR))
+                        .ifPresent(other -> reportCannotFollow(server, other, reporter));
             }
         }
     }
 
     /** Whether a replica loads the snapshots of a primary. Redis up to 7.2 and Valkey up to 8.1 write a format that both products read. */
     static boolean canFollow(ServerVersion replica, ServerVersion primary) {
-        boolean isNoOlder = BY_LINE.compare(replica, primary) >= 0;
+        boolean isNoOlder = BY_MAJOR_MINOR.compare(replica, primary) >= 0;
         if (replica.isValkey() == primary.isValkey()) {
             return isNoOlder;
         }
@@ -47,10 +50,10 @@ final class ReleaseRules {
         return !hasOwnFormat && (isNoOlder || replica.atLeast(7, 2));
     }
 
-    private static void cannotFollow(Server server, Server other, Notes notes) {
+    private static void reportCannotFollow(Server server, Server other, Reporter reporter) {
         ServerVersion own = release(server);
         ServerVersion theirs = release(other);
-        notes.warn(
+        reporter.warn(
                 server.where(),
                 server.where() + " cannot follow " + other.where() + ": it runs " + name(own) + ", and that one runs "
                         + name(theirs),
@@ -70,43 +73,48 @@ final class ReleaseRules {
                 + release.patch();
     }
 
-    private static void knownBugs(ObservedFacts facts, Notes notes) {
-        Map<ServerVersion, Set<Place>> places = new LinkedHashMap<>();
+    private static void knownBugs(ObservedFacts facts, Reporter reporter) {
+        Map<ServerVersion, Set<Location>> locations = new LinkedHashMap<>();
         Map<ServerVersion, Set<KnownBug>> bugs = new LinkedHashMap<>();
         for (KnownBug bug : KnownBug.ALL) {
-            concerned(bug, facts).filter(each -> bug.isIn(each.release())).forEach(each -> {
-                places.computeIfAbsent(each.release(), release -> new LinkedHashSet<>())
-                        .add(each.where());
-                bugs.computeIfAbsent(each.release(), release -> new LinkedHashSet<>())
-                        .add(bug);
-            });
+            candidates(bug, facts)
+                    .filter(each -> bug.isPresentIn(each.release()))
+                    .forEach(each -> {
+                        locations
+                                .computeIfAbsent(each.release(), release -> new LinkedHashSet<>())
+                                .add(each.where());
+                        bugs.computeIfAbsent(each.release(), release -> new LinkedHashSet<>())
+                                .add(bug);
+                    });
         }
-        places.forEach((release, where) -> {
-            Set<KnownBug> its = bugs.getOrDefault(release, Set.of());
-            ServerVersion fixedIn = its.stream()
+        locations.forEach((release, where) -> {
+            Set<KnownBug> releaseBugs = bugs.getOrDefault(release, Set.of());
+            ServerVersion fixedIn = releaseBugs.stream()
                     .map(KnownBug::fixedIn)
                     .max(Comparator.comparingInt(ServerVersion::patch))
                     .orElse(release);
-            notes.add(
-                    its.stream()
+            reporter.add(
+                    releaseBugs.stream()
                             .map(KnownBug::severity)
                             .max(Comparator.naturalOrder())
                             .orElse(Severity.NOTE),
-                    where.size() == 1 ? where.iterator().next() : Place.DEPLOYMENT,
+                    where.size() == 1 ? where.iterator().next() : Location.DEPLOYMENT,
                     name(release) + " has known bugs, and runs on "
-                            + where.stream().map(Place::name).collect(Collectors.joining(", ")),
-                    its.stream().map(KnownBug::what).collect(Collectors.joining(". ")),
+                            + where.stream().map(Location::name).collect(Collectors.joining(", ")),
+                    releaseBugs.stream().map(KnownBug::description).collect(Collectors.joining(". ")),
                     "Update to " + name(fixedIn) + " or later: replicas first, the primary last");
         });
     }
 
-    private record Running(Place where, ServerVersion release) {}
+    private record ServerRelease(Location where, ServerVersion release) {}
 
-    private static Stream<Running> concerned(KnownBug bug, ObservedFacts facts) {
-        return bug.sentinels()
+    private static Stream<ServerRelease> candidates(KnownBug bug, ObservedFacts facts) {
+        return bug.affectsSentinels()
                 ? facts.sentinels().stream()
-                        .map(sentinel ->
-                                new Running(sentinel.where(), sentinel.info().version()))
-                : facts.servers().filter(bug.shows()).map(server -> new Running(server.where(), release(server)));
+                        .map(sentinel -> new ServerRelease(
+                                sentinel.where(), sentinel.info().version()))
+                : facts.servers()
+                        .filter(bug.affects())
+                        .map(server -> new ServerRelease(server.where(), release(server)));
     }
 }

@@ -6,13 +6,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What was found in one deployment.
+ * The result of the doctor's health check of one deployment.
  *
  * @param deployment its URI, passwords masked
- * @param servers how many servers answered, sentinels included
- * @param findings the worst first
- * @param notChecked what could not be looked at
- * @param unkeptPromises the client's promises that do not hold there, each with the reason. They are no findings
+ * @param servers how many servers replied, sentinels included
+ * @param findings the problems, the worst first
+ * @param notChecked the rules that could not be evaluated
+ * @param unkeptPromises the client guarantees that do not hold there, each with the reason. They are not findings
  */
 public record Report(
         String deployment,
@@ -21,23 +21,24 @@ public record Report(
         List<NotChecked> notChecked,
         Map<Promise, String> unkeptPromises) {
 
-    /** Of a deployment where all promises hold. */
+    /** For a deployment where all client guarantees hold. */
     public Report(String deployment, int servers, List<Finding> findings, List<NotChecked> notChecked) {
         this(deployment, servers, findings, notChecked, Map.of());
     }
 
     /** @param given the deployment as the user named it */
     static Report of(Deployment given, List<Rule> rules, ObservedFacts facts, List<Finding> findings) {
-        int answered =
-                (int) facts.answersOfRunning().filter(each -> !each.isNothing()).count();
+        int answered = (int) facts.queryStatusesOfRunning()
+                .filter(each -> !each.hasAllFailed())
+                .count();
         List<Finding> pastable = findings.stream()
-                .map(finding -> finding.withCure(Rights.forAdmin(facts, finding.cure())))
+                .map(finding -> finding.withCure(AccessLevel.withAdminUser(facts, finding.cure())))
                 .toList();
         return new Report(
                 given.toString(),
                 answered,
                 pastable,
-                BlindSpots.of(rules, facts),
+                UncheckedRules.of(rules, facts),
                 facts.topology().unkeptPromises());
     }
 }

@@ -10,41 +10,46 @@ import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
 /**
- * One check of the doctor: a pure function of the servers' answers.
+ * One health check: a pure function from the servers' replies to findings.
  *
- * @param code names it in findings; stays the same over releases
- * @param passing whether its findings may pass by themselves, so that only lasting ones are reported. {@code status} shows such findings
- *     by their {@code seen} alone, which therefore names the server
- * @param settles whether its findings are only notes while a server of the shard has just started, and may still be catching up
- * @param needs the questions that a server must have answered to be checked. With no needs, every server is checked
- * @param look compares the facts with what is safe, and notes what is not
+ * @param code identifies it in findings; stable across releases
+ * @param isStateRule whether it checks the current state rather than the configuration. Such findings may be transient, so only persistent
+ *     ones are reported. {@code lockstep status} prints only their observation, which must therefore name the server
+ * @param toleratedAtStartup whether its findings are only notes while a server of the shard has just started
+ * @param requiredQueries a server is checked only if these queries succeeded there
+ * @param check evaluates the facts, and reports the problems
  */
-record Rule(String code, boolean passing, boolean settles, Set<Question> needs, BiConsumer<ObservedFacts, Notes> look) {
+record Rule(
+        String code,
+        boolean isStateRule,
+        boolean toleratedAtStartup,
+        Set<Query> requiredQueries,
+        BiConsumer<ObservedFacts, Reporter> check) {
 
-    private static final Set<String> OF_A_FAILING_COPY = Set.of("replica-down", "replica-behind");
+    private static final Set<String> FAILING_SYNC_CODES = Set.of("replica-down", "replica-behind");
 
-    /** A rule about how a deployment is set up. */
-    static Rule of(String code, Set<Question> needs, BiConsumer<ObservedFacts, Notes> look) {
-        return new Rule(code, false, false, needs, look);
+    /** A rule about the configuration. */
+    static Rule ofConfig(String code, Set<Query> requiredQueries, BiConsumer<ObservedFacts, Reporter> check) {
+        return new Rule(code, false, false, requiredQueries, check);
     }
 
-    /** A rule about what is wrong at present. */
-    static Rule now(String code, Set<Question> needs, BiConsumer<ObservedFacts, Notes> look) {
-        return new Rule(code, true, false, needs, look);
+    /** A rule about the current state. */
+    static Rule ofState(String code, Set<Query> requiredQueries, BiConsumer<ObservedFacts, Reporter> check) {
+        return new Rule(code, true, false, requiredQueries, check);
     }
 
     /** The same rule, for a state that is normal for some seconds after a start. */
-    Rule settling() {
-        return new Rule(code, passing, true, needs, look);
+    Rule withStartupGrace() {
+        return new Rule(code, isStateRule, true, requiredQueries, check);
     }
 
     static List<Rule> all() {
         return Stream.of(
-                        ServingRules.ALL,
+                        AvailabilityRules.ALL,
                         ClusterRules.ALL,
                         LossRules.ALL,
                         FailoverRules.ALL,
-                        SamenessRules.ALL,
+                        ConsistencyRules.ALL,
                         SentinelRules.ALL,
                         ReleaseRules.ALL,
                         TlsRules.ALL)
@@ -52,97 +57,97 @@ record Rule(String code, boolean passing, boolean settles, Set<Question> needs, 
                 .toList();
     }
 
-    /** The rules about what is wrong at present. */
-    static List<Rule> present() {
-        return all().stream().filter(Rule::passing).toList();
+    static List<Rule> stateRules() {
+        return all().stream().filter(Rule::isStateRule).toList();
     }
 
-    /** All that these rules need to know. */
-    static Set<Question> needs(List<Rule> rules) {
-        Set<Question> needs = EnumSet.noneOf(Question.class);
-        rules.forEach(rule -> needs.addAll(rule.needs));
-        return needs;
+    /** The queries that any of these rules needs. */
+    static Set<Query> requiredQueries(List<Rule> rules) {
+        Set<Query> requiredQueries = EnumSet.noneOf(Query.class);
+        rules.forEach(rule -> requiredQueries.addAll(rule.requiredQueries));
+        return requiredQueries;
     }
 
-    /** What rules find, the worst first. */
-    static List<Finding> findings(List<Rule> rules, ObservedFacts facts) {
-        return ordered(rules.stream().flatMap(rule -> rule.findings(facts).stream()));
+    /** The findings of these rules, the worst first. */
+    static List<Finding> evaluate(List<Rule> rules, ObservedFacts facts) {
+        return worstFirst(rules.stream().flatMap(rule -> rule.evaluate(facts).stream()));
     }
 
     /**
-     * As {@code findings}, without what passes by itself, such as an answer that comes late. The findings about a replica count as one: a
-     * replica whose full copy fails again and again is silent at one moment, and without a link at the next.
+     * As {@code evaluate}, but keeps a state finding only if the earlier facts show it too. "replica-down" and "replica-behind" count as
+     * the same problem, since a replica whose full sync keeps failing alternates between them.
      */
-    static List<Finding> lasting(List<Rule> rules, ObservedFacts facts, ObservedFacts before) {
-        ObservedFacts since = facts.since(before);
-        List<Finding> earlier = findings(present(), before);
-        return ordered(rules.stream()
-                .flatMap(rule -> rule.findings(since).stream()
-                        .filter(finding ->
-                                !rule.passing || earlier.stream().anyMatch(other -> goesOn(other, finding)))));
+    static List<Finding> persistentFindings(List<Rule> rules, ObservedFacts facts, ObservedFacts before) {
+        ObservedFacts compared = facts.comparedWith(before);
+        List<Finding> earlier = evaluate(stateRules(), before);
+        return worstFirst(rules.stream()
+                .flatMap(rule -> rule.evaluate(compared).stream()
+                        .filter(finding -> !rule.isStateRule
+                                || earlier.stream().anyMatch(other -> isSameProblem(other, finding)))));
     }
 
-    private static boolean goesOn(Finding earlier, Finding now) {
-        boolean ofReplica = OF_A_FAILING_COPY.contains(earlier.code()) && OF_A_FAILING_COPY.contains(now.code());
-        return (ofReplica || earlier.code().equals(now.code()))
-                && Objects.equals(now.server(), earlier.server())
-                && now.where().equals(earlier.where());
+    private static boolean isSameProblem(Finding earlier, Finding current) {
+        boolean ofReplica = FAILING_SYNC_CODES.contains(earlier.code()) && FAILING_SYNC_CODES.contains(current.code());
+        return (ofReplica || earlier.code().equals(current.code()))
+                && Objects.equals(current.server(), earlier.server())
+                && current.where().equals(earlier.where());
     }
 
-    private static List<Finding> ordered(Stream<Finding> findings) {
+    private static List<Finding> worstFirst(Stream<Finding> findings) {
         return findings.sorted(Comparator.comparing(Finding::severity).reversed())
                 .toList();
     }
 
-    private List<Finding> findings(ObservedFacts facts) {
+    private List<Finding> evaluate(ObservedFacts facts) {
         List<Finding> findings = new ArrayList<>();
-        look.accept(facts.answering(needs), new Notes(code, findings));
-        if (settles) {
-            findings.replaceAll(finding -> isOnItsWay(finding, facts) ? finding.asNote() : finding);
+        check.accept(facts.onlyServersAnswering(requiredQueries), new Reporter(code, findings));
+        if (toleratedAtStartup) {
+            findings.replaceAll(finding -> isShardStarting(finding, facts) ? finding.asNote() : finding);
         }
-        return Service.isBehind(facts) ? Service.forCustomer(findings) : findings;
+        return ManagedService.isDetected(facts) ? ManagedService.adaptFindings(findings) : findings;
     }
 
-    private static boolean isOnItsWay(Finding finding, ObservedFacts facts) {
+    private static boolean isShardStarting(Finding finding, ObservedFacts facts) {
         return facts.shards().stream()
                 .filter(shard -> shard.name().equals(finding.shard()))
                 .flatMap(ShardServers::all)
-                .anyMatch(Server::isNew);
+                .anyMatch(Server::hasJustStarted);
     }
 
     /** Collects the findings of one rule. */
-    record Notes(String code, List<Finding> findings) {
+    record Reporter(String code, List<Finding> findings) {
 
-        void note(Place where, String seen, String matters, String cure) {
-            add(Severity.NOTE, where, seen, matters, cure);
+        void note(Location where, String observed, String impact, String fix) {
+            add(Severity.NOTE, where, observed, impact, fix);
         }
 
-        void note(Place where, String seen, String matters, Cure cure) {
-            note(where, seen, matters, cure.toString());
+        void note(Location where, String observed, String impact, FixText fix) {
+            note(where, observed, impact, fix.toString());
         }
 
-        void warn(Place where, String seen, String matters, String cure) {
-            add(Severity.WARN, where, seen, matters, cure);
+        void warn(Location where, String observed, String impact, String fix) {
+            add(Severity.WARN, where, observed, impact, fix);
         }
 
-        void warn(Place where, String seen, String matters, Cure cure) {
-            warn(where, seen, matters, cure.toString());
+        void warn(Location where, String observed, String impact, FixText fix) {
+            warn(where, observed, impact, fix.toString());
         }
 
-        void error(Place where, String seen, String matters, String cure) {
-            add(Severity.ERROR, where, seen, matters, cure);
+        void error(Location where, String observed, String impact, String fix) {
+            add(Severity.ERROR, where, observed, impact, fix);
         }
 
-        void error(Place where, String seen, String matters, Cure cure) {
-            error(where, seen, matters, cure.toString());
+        void error(Location where, String observed, String impact, FixText fix) {
+            error(where, observed, impact, fix.toString());
         }
 
-        void add(Severity severity, Place where, String seen, String matters, String cure) {
-            findings.add(new Finding(code, severity, where.name(), where.shard(), where.server(), seen, matters, cure));
+        void add(Severity severity, Location where, String observed, String impact, String fix) {
+            findings.add(
+                    new Finding(code, severity, where.name(), where.shard(), where.server(), observed, impact, fix));
         }
 
-        void add(Severity severity, Place where, String seen, String matters, Cure cure) {
-            add(severity, where, seen, matters, cure.toString());
+        void add(Severity severity, Location where, String observed, String impact, FixText fix) {
+            add(severity, where, observed, impact, fix.toString());
         }
     }
 }

@@ -6,43 +6,43 @@ import dev.lockstep.topology.SentinelView;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One sentinel, and what it reported about the group.
+ * One sentinel's replies to the health check's queries.
  *
- * @param view its last answer, as the topology has it
- * @param named the primary that it names, by the address that the topology uses; null if it names none
- * @param cli for lines that people type
+ * @param view its state in the topology
+ * @param namedPrimary the canonical address of the primary that it names; null if it names none
+ * @param cli builds the redis-cli commands that fixes suggest
  * @param info its {@code INFO}
- * @param group its {@code SENTINEL MASTER}
- * @param noQuorum why it could not get a failover agreed upon; empty if it could
+ * @param masterFields its {@code SENTINEL MASTER}
+ * @param quorumError the error of {@code SENTINEL CKQUORUM}; empty if there is a quorum
  */
 record Sentinel(
         SentinelView view,
-        @Nullable NodeAddress named,
+        @Nullable NodeAddress namedPrimary,
         RedisCli cli,
-        Answers answers,
+        QueryStatus queryStatus,
         Fields info,
-        Fields group,
-        String noQuorum) {
+        Fields masterFields,
+        String quorumError) {
 
-    Place where() {
-        return answers.where();
+    Location where() {
+        return queryStatus.where();
     }
 
     NodeAddress address() {
         return view.address();
     }
 
-    /** A line for a shell that has this sentinel set something of the group. */
-    String set(String name, String value) {
+    /** The shell command for {@code SENTINEL SET} at this sentinel. */
+    String setCommand(String name, String value) {
         return cli.atSentinel(address(), setting(name, value));
     }
 
-    /** As {@link #set}, and tried again until the sentinel has taken it. */
-    String insist(String name, String value) {
+    /** As {@link #setCommand}, and tried again until the sentinel has taken it. */
+    String setCommandWithRetry(String name, String value) {
         return "until " + cli.atSentinel(address(), "-e " + setting(name, value)) + "; do sleep 1; done";
     }
 
     private String setting(String name, String value) {
-        return "SENTINEL SET " + RedisCli.quoted(group.text("name")) + " " + name + " " + RedisCli.quoted(value);
+        return "SENTINEL SET " + RedisCli.quoted(masterFields.text("name")) + " " + name + " " + RedisCli.quoted(value);
     }
 }

@@ -1,10 +1,10 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Question.GROUP;
-import static dev.lockstep.doctor.Question.INFO;
-import static dev.lockstep.doctor.Question.VOTE;
+import static dev.lockstep.doctor.Query.INFO;
+import static dev.lockstep.doctor.Query.SENTINEL_CKQUORUM;
+import static dev.lockstep.doctor.Query.SENTINEL_MASTER;
 
-import dev.lockstep.doctor.Rule.Notes;
+import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -15,81 +15,84 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Whether the sentinels agree, and can agree on a failover. */
+/**
+ * Health check rules on whether the sentinels agree, and can authorize a failover. Each rule reads the collected server replies, and
+ * reports findings as (location, observation, impact, fix). Commands in a fix are only printed.
+ */
 final class SentinelRules {
 
     static final String DOWN_AFTER = "down-after-milliseconds";
-    private static final int ENOUGH = 3;
+    private static final int MIN_SENTINELS = 3;
     /** How long a sentinel may take to connect to a new primary. */
     private static final long SLOW_TO_CONNECT_MILLIS = 1_000;
 
-    private static final long USUAL_MILLIS = 5_000;
-    private static final long LONG_MILLIS = 60_000;
+    private static final long RECOMMENDED_DOWN_AFTER_MILLIS = 5_000;
+    private static final long MAX_DOWN_AFTER_MILLIS = 60_000;
 
     static final List<Rule> ALL = List.of(
-            Rule.now("no-quorum", Set.of(VOTE), SentinelRules::noQuorum),
-            Rule.now("sentinel-down", Set.of(), SentinelRules::down),
-            Rule.now("sentinel-differs", Set.of(), SentinelRules::differs),
-            Rule.now("sentinel-doubts", Set.of(), SentinelRules::doubts),
-            Rule.now("dead-sentinels", Set.of(), SentinelRules::deadSentinels),
-            Rule.of("sentinel-cannot-vote", Set.of(), SentinelRules::cannotVote),
-            Rule.of("sentinel-file", Set.of(), SentinelRules::file),
-            Rule.of("few-sentinels", Set.of(), SentinelRules::fewSentinels),
-            Rule.of("sentinel-settings-differ", Set.of(GROUP), SentinelRules::settingsDiffer),
-            Rule.of("down-after", Set.of(GROUP), SentinelRules::downAfter),
-            Rule.of("sentinel-tilt", Set.of(INFO), SentinelRules::tilt),
-            Rule.of("loopback-primary", Set.of(GROUP), SentinelRules::loopbackPrimary));
+            Rule.ofState("no-quorum", Set.of(SENTINEL_CKQUORUM), SentinelRules::noQuorum),
+            Rule.ofState("sentinel-down", Set.of(), SentinelRules::down),
+            Rule.ofState("sentinel-differs", Set.of(), SentinelRules::namesOtherPrimary),
+            Rule.ofState("sentinel-doubts", Set.of(), SentinelRules::flagsPrimaryDown),
+            Rule.ofState("dead-sentinels", Set.of(), SentinelRules::deadSentinels),
+            Rule.ofConfig("sentinel-cannot-vote", Set.of(), SentinelRules::cannotVote),
+            Rule.ofConfig("sentinel-file", Set.of(), SentinelRules::configFileWritable),
+            Rule.ofConfig("few-sentinels", Set.of(), SentinelRules::fewSentinels),
+            Rule.ofConfig("sentinel-settings-differ", Set.of(SENTINEL_MASTER), SentinelRules::settingsDiffer),
+            Rule.ofConfig("down-after", Set.of(SENTINEL_MASTER), SentinelRules::downAfter),
+            Rule.ofConfig("sentinel-tilt", Set.of(INFO), SentinelRules::tilt),
+            Rule.ofConfig("loopback-primary", Set.of(SENTINEL_MASTER), SentinelRules::loopbackPrimary));
 
     private SentinelRules() {}
 
-    /** What to do about sentinels that are missing. */
-    private static String missed(ObservedFacts facts) {
+    /** The fix for sentinels that are counted but missing: unreachable ("silent"), or restarted under a new ID ("replaced"). */
+    private static String missingSentinelsFix(ObservedFacts facts) {
         Electorate electorate = facts.electorate();
-        Cure cure = new Cure()
-                .then(
+        FixText fix = new FixText()
+                .add(
                         electorate.answering() > electorate.known()
                                 ? "The sentinels do not know of each other"
                                 : electorate.count());
         if (electorate.silent() > 0) {
-            cure.then("Start those that do not answer, each with the configuration file that it wrote");
+            fix.add("Start those that do not answer, each with the configuration file that it wrote");
         }
-        String reset = reset(facts);
-        if (reset.isEmpty()) {
-            return cure.then(
+        String resetCommands = resetCommands(facts);
+        if (resetCommands.isEmpty()) {
+            return fix.add(
                             "Do not reset a sentinel now: without a primary to ask, it would forget the replicas for good")
                     .toString();
         }
         if (electorate.replaced() > 0
                 && electorate.silent() == 0
                 && facts.topology().shards().stream().flatMap(Shard::nodes).allMatch(Node::reachable)) {
-            cure.then(electorate.cure() + ":").then(reset);
+            fix.add(electorate.cure() + ":").add(resetCommands);
         } else if (electorate.replaced() > 0) {
-            cure.choice(electorate.cure() + ". They also forget each server that does not answer now", reset);
+            fix.addOptIn(electorate.cure() + ". They also forget each server that does not answer now", resetCommands);
         } else if (electorate.silent() > 0) {
-            cure.choice(
+            fix.addOptIn(
                     "If they are gone for good, start new ones instead, and have the others forget the old ones",
-                    reset);
+                    resetCommands);
         } else {
-            cure.then("See whether they reach each other, log in at each other, and are as many as their quorum");
+            fix.add("See whether they reach each other, log in at each other, and are as many as their quorum");
         }
-        return cure.toString();
+        return fix.toString();
     }
 
     /** Sentinels list a replica for ever, also one that another has replaced. Empty without sentinels. */
-    static String forgetReplica(ObservedFacts facts) {
+    static String forgetReplicaFix(ObservedFacts facts) {
         if (facts.sentinels().isEmpty()) {
             return "";
         }
-        String reset = facts.electorate().silent() == 0 ? reset(facts) : "";
-        return reset.isEmpty()
+        String resetCommands = facts.electorate().silent() == 0 ? resetCommands(facts) : "";
+        return resetCommands.isEmpty()
                 ? "If it is gone for good, ask again when the primary and all sentinels answer: only then can they safely forget it"
-                : Cure.ofChoice(
+                : FixText.ofOptIn(
                         "If it is gone for good, have the sentinels forget all that does not answer, one after the other. A former primary that comes back after that stays a second primary",
-                        reset);
+                        resetCommands);
     }
 
     /** The lines that reset the sentinels that answer; empty while the primary does not. */
-    private static String reset(ObservedFacts facts) {
+    private static String resetCommands(ObservedFacts facts) {
         List<NodeAddress> answering = facts.sentinels().stream()
                 .filter(sentinel -> sentinel.view().reachable())
                 .map(Sentinel::address)
@@ -103,38 +106,41 @@ final class SentinelRules {
     }
 
     /** One sentinel that could get a failover agreed upon is enough: it has asked the others. */
-    private static void noQuorum(ObservedFacts facts, Notes notes) {
-        if (facts.sentinels().stream().noneMatch(sentinel -> sentinel.noQuorum().isEmpty())) {
+    private static void noQuorum(ObservedFacts facts, Reporter reporter) {
+        if (facts.sentinels().stream()
+                .noneMatch(sentinel -> sentinel.quorumError().isEmpty())) {
             facts.sentinels().stream()
                     .findFirst()
-                    .ifPresent(sentinel -> notes.error(
-                            Place.SENTINELS,
+                    .ifPresent(sentinel -> reporter.error(
+                            Location.SENTINELS,
                             "the sentinels could not agree to a failover: "
-                                    + sentinel.noQuorum().replaceFirst("\\.$", ""),
+                                    + sentinel.quorumError().replaceFirst("\\.$", ""),
                             "When the primary dies, no failover begins",
-                            missed(facts)));
+                            missingSentinelsFix(facts)));
         }
     }
 
-    private static void down(ObservedFacts facts, Notes notes) {
+    private static void down(ObservedFacts facts, Reporter reporter) {
         facts.sentinels().stream()
                 .filter(sentinel -> !sentinel.view().reachable())
-                .forEach(sentinel -> notes.warn(
+                .forEach(sentinel -> reporter.warn(
                         sentinel.where(),
-                        sentinel.where() + ServingRules.silence(sentinel.view().problem()),
+                        sentinel.where()
+                                + AvailabilityRules.describeUnreachable(
+                                        sentinel.view().problem()),
                         "A failover needs a majority of all that are counted, the dead ones too",
                         "Start it, or see why it is not reached from here"));
     }
 
-    private static void differs(ObservedFacts facts, Notes notes) {
+    private static void namesOtherPrimary(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
             facts.sentinels().stream()
                     .filter(sentinel -> primary != null
                             && sentinel.view().reachable()
-                            && sentinel.named() != null
-                            && !sentinel.named().equals(primary.address()))
-                    .forEach(sentinel -> notes.warn(
+                            && sentinel.namedPrimary() != null
+                            && !sentinel.namedPrimary().equals(primary.address()))
+                    .forEach(sentinel -> reporter.warn(
                             sentinel.where(),
                             sentinel.where() + " names another primary, "
                                     + sentinel.view().primary(),
@@ -144,12 +150,12 @@ final class SentinelRules {
         }
     }
 
-    /** A sentinel that has only been disconnected for a moment, as after every failover, has no doubts yet. */
-    private static void doubts(ObservedFacts facts, Notes notes) {
+    /** Only s_down and o_down count. A brief "disconnected" is normal after every failover. */
+    private static void flagsPrimaryDown(ObservedFacts facts, Reporter reporter) {
         facts.sentinels().stream()
                 .filter(sentinel ->
                         sentinel.view().reachable() && sentinel.view().flags().contains("_down"))
-                .forEach(sentinel -> notes.warn(
+                .forEach(sentinel -> reporter.warn(
                         sentinel.where(),
                         sentinel.where() + " has doubts about the primary: "
                                 + sentinel.view().flags().replaceFirst("\\bmaster,?", ""),
@@ -158,24 +164,24 @@ final class SentinelRules {
     }
 
     /** Finds the old ids of sentinels that restarted with a new id. An old id cannot be brought back. */
-    private static void deadSentinels(ObservedFacts facts, Notes notes) {
+    private static void deadSentinels(ObservedFacts facts, Reporter reporter) {
         Electorate electorate = facts.electorate();
         if (electorate.answering() > 0 && electorate.replaced() > 0) {
-            notes.warn(
-                    Place.SENTINELS,
+            reporter.warn(
+                    Location.SENTINELS,
                     "the sentinels count " + electorate.replaced() + " that do not exist any more",
                     "A failover needs a majority of all that are counted, the dead ones too",
-                    missed(facts));
+                    missingSentinelsFix(facts));
         }
     }
 
     /** SENTINEL CKQUORUM counts such a sentinel, since it answers pings. */
-    private static void cannotVote(ObservedFacts facts, Notes notes) {
+    private static void cannotVote(ObservedFacts facts, Reporter reporter) {
         for (Sentinel sentinel : facts.sentinels()) {
-            String user = facts.tried().withoutVote().get(sentinel.address());
+            String user = facts.trials().nonVotingSentinels().get(sentinel.address());
             if (user != null) {
                 String grant = "ACL SETUSER " + RedisCli.quoted(user) + " '+sentinel|is-master-down-by-addr'";
-                notes.error(
+                reporter.error(
                         sentinel.where(),
                         sentinel.where() + " never votes: its user " + user
                                 + ", which the other sentinels log in with, may not ask it for a vote",
@@ -188,111 +194,112 @@ final class SentinelRules {
     }
 
     /** A sentinel reports an unwritable file only when it writes, and the doctor changes no file. */
-    private static void file(ObservedFacts facts, Notes notes) {
+    private static void configFileWritable(ObservedFacts facts, Reporter reporter) {
         String lines = facts.sentinels().stream()
                 .filter(sentinel -> sentinel.view().reachable())
                 .map(sentinel -> facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG"))
                 .collect(Collectors.joining("\n"));
         if (!lines.isEmpty()) {
-            notes.note(
-                    Place.SENTINELS,
+            reporter.note(
+                    Location.SENTINELS,
                     "it is not known whether the sentinels can write their configuration files",
                     "One that cannot names an old primary after its restart, or does not start",
-                    Cure.ofChoice(
+                    FixText.ofOptIn(
                             "To have each one write its file, over any edits by hand. It answers with an error if it cannot (Redis 6.2 only logs that)",
                             lines));
         }
     }
 
-    private static void fewSentinels(ObservedFacts facts, Notes notes) {
+    private static void fewSentinels(ObservedFacts facts, Reporter reporter) {
         int number = facts.sentinels().size();
-        if (number > 0 && number < ENOUGH) {
-            notes.warn(
-                    Place.SENTINELS,
+        if (number > 0 && number < MIN_SENTINELS) {
+            reporter.warn(
+                    Location.SENTINELS,
                     "there " + (number == 1 ? "is only 1 sentinel" : "are only 2 sentinels"),
                     "When one machine dies, no majority is left to agree on a failover",
                     "Have three or more, each on a machine of its own");
         }
     }
 
-    private static void settingsDiffer(ObservedFacts facts, Notes notes) {
+    private static void settingsDiffer(ObservedFacts facts, Reporter reporter) {
         for (String name : List.of("quorum", DOWN_AFTER, "failover-timeout")) {
             List<String> different = facts.sentinels().stream()
-                    .map(sentinel -> sentinel.group().text(name))
+                    .map(sentinel -> sentinel.masterFields().text(name))
                     .sorted()
                     .distinct()
                     .toList();
             if (different.size() > 1) {
-                String usual = target(facts, name);
-                notes.warn(
-                        Place.SENTINELS,
+                String recommended = recommendedValue(facts, name);
+                reporter.warn(
+                        Location.SENTINELS,
                         "the sentinels differ in " + name + ": " + String.join(" and ", different),
                         "Whether and when a failover begins depends on which sentinel notices first",
                         facts.sentinels().stream()
-                                .filter(sentinel -> !sentinel.group().is(name, usual))
-                                .map(sentinel -> sentinel.set(name, usual))
+                                .filter(sentinel -> !sentinel.masterFields().is(name, recommended))
+                                .map(sentinel -> sentinel.setCommand(name, recommended))
                                 .collect(Collectors.joining("\n")));
             }
         }
     }
 
-    /** What most sentinels have, unless that is a finding, too. Two rules take it from here, so that their cures agree. */
-    private static String target(ObservedFacts facts, String name) {
+    /** The sentinels' median value, unless that is itself unsafe. Shared by two rules, so that their fixes agree. */
+    private static String recommendedValue(ObservedFacts facts, String name) {
         long[] values = facts.sentinels().stream()
-                .mapToLong(sentinel -> sentinel.group().number(name, 0))
+                .mapToLong(sentinel -> sentinel.masterFields().number(name, 0))
                 .sorted()
                 .toArray();
         long median = values[(values.length - 1) / 2]; // of two, the one that lets a failover begin
-        boolean unfit = name.equals(DOWN_AFTER) && (median > LONG_MILLIS || median <= SLOW_TO_CONNECT_MILLIS);
-        return Long.toString(unfit ? USUAL_MILLIS : median);
+        boolean unfit = name.equals(DOWN_AFTER) && (median > MAX_DOWN_AFTER_MILLIS || median <= SLOW_TO_CONNECT_MILLIS);
+        return Long.toString(unfit ? RECOMMENDED_DOWN_AFTER_MILLIS : median);
     }
 
-    private static void downAfter(ObservedFacts facts, Notes notes) {
+    private static void downAfter(ObservedFacts facts, Reporter reporter) {
         for (Sentinel sentinel : facts.sentinels()) {
-            long millis = sentinel.group().number(DOWN_AFTER, USUAL_MILLIS);
-            String seen = sentinel.where() + " takes a primary for dead too " + (millis > LONG_MILLIS ? "late" : "soon")
-                    + ": down-after-milliseconds is " + millis;
-            String cure = sentinel.set(DOWN_AFTER, target(facts, DOWN_AFTER));
-            if (millis > LONG_MILLIS) {
-                notes.warn(
+            long millis = sentinel.masterFields().number(DOWN_AFTER, RECOMMENDED_DOWN_AFTER_MILLIS);
+            String observed = sentinel.where() + " takes a primary for dead too "
+                    + (millis > MAX_DOWN_AFTER_MILLIS ? "late" : "soon") + ": down-after-milliseconds is " + millis;
+            String fix = sentinel.setCommand(DOWN_AFTER, recommendedValue(facts, DOWN_AFTER));
+            if (millis > MAX_DOWN_AFTER_MILLIS) {
+                reporter.warn(
                         sentinel.where(),
-                        seen,
+                        observed,
                         "When the primary dies, no replica takes over for that long, and all writes wait or fail",
-                        cure);
+                        fix);
             } else if (millis <= SLOW_TO_CONNECT_MILLIS) {
-                notes.warn(
+                reporter.warn(
                         sentinel.where(),
-                        seen,
+                        observed,
                         "After a failover it may connect to the new primary only a second later, and"
                                 + " think that it is down. A slow command or a full disk does the same. That"
                                 + " causes a needless failover, which may lose writes",
-                        cure);
+                        fix);
             }
         }
     }
 
-    private static void tilt(ObservedFacts facts, Notes notes) {
+    private static void tilt(ObservedFacts facts, Reporter reporter) {
         facts.sentinels().stream()
                 .filter(sentinel -> sentinel.info().is("sentinel_tilt", "1"))
-                .forEach(sentinel -> notes.warn(
+                .forEach(sentinel -> reporter.warn(
                         sentinel.where(),
                         sentinel.where() + " is in TILT: its clock jumped, or it stood still",
                         "It takes no part in a failover until it has been quiet for 30 s",
                         "Look for a machine that is suspended or overloaded, or whose clock is set in steps"));
     }
 
-    private static void loopbackPrimary(ObservedFacts facts, Notes notes) {
+    private static void loopbackPrimary(ObservedFacts facts, Reporter reporter) {
         facts.sentinels().stream()
                 .filter(sentinel -> !sentinel.address().isLoopback()
-                        && sentinel.group().values().containsKey("ip")
-                        && new NodeAddress(sentinel.group().text("ip"), 1).isLoopback())
-                .forEach(sentinel -> notes.error(
+                        && sentinel.masterFields().values().containsKey("ip")
+                        && new NodeAddress(sentinel.masterFields().text("ip"), 1).isLoopback())
+                .forEach(sentinel -> reporter.error(
                         sentinel.where(),
                         sentinel.where() + " names a loopback address as the primary: "
-                                + sentinel.group().text("ip") + ":"
-                                + sentinel.group().text("port"),
+                                + sentinel.masterFields().text("ip") + ":"
+                                + sentinel.masterFields().text("port"),
                         "That address leads every other machine to itself: no application there finds the primary",
                         "In its file: sentinel monitor "
-                                + Cure.words(sentinel.group().text("name")) + " ADDRESS_THAT_ALL_REACH PORT QUORUM"));
+                                + FixText.sanitize(sentinel.masterFields().text("name"))
+                                + " ADDRESS_THAT_ALL_REACH PORT QUORUM"));
     }
 }

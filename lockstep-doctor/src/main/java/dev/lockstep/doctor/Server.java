@@ -14,51 +14,50 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One data node, and what it reported about itself.
+ * One data node's replies to the health check's queries, with methods that build the shell commands of suggested fixes.
  *
- * @param node as the topology has it
- * @param cli for lines that people type
+ * @param node its state in the topology
+ * @param cli builds redis-cli commands
  * @param info its {@code INFO}
- * @param earlier its {@code INFO} of about a second before; empty after only one look
+ * @param earlierInfo its {@code INFO} of about a second before; empty if there is only one sample
  * @param settings its {@code CONFIG GET *}
- * @param libraries the code of its functions, by the name of the library; only in a cluster
- * @param written how many bytes a second it writes to its replication stream
- * @param clockAhead by how many milliseconds its clock is ahead of the one here
- * @param unknown commands that it does not know under their usual names
+ * @param libraries the code of its functions, by library name; only in a cluster
+ * @param writeBytesPerSecond the growth of its replication stream
+ * @param clockSkewMillis how far its clock is ahead of the local one
+ * @param unknownCommands the commands that sentinels need, but that it has renamed or lacks
  * @param slots the slots' owners according to this node; null without a cluster
- * @param shutOut whether it takes its Redis Cluster to be down, and so refuses calls
+ * @param clusterDown whether it reports {@code cluster_state:fail}
  */
 record Server(
         Node node,
         RedisCli cli,
-        Answers answers,
+        QueryStatus queryStatus,
         Fields info,
-        Fields earlier,
+        Fields earlierInfo,
         Fields settings,
-        Equipment equipment,
-        Rights rights,
+        Equipment usersAndModules,
+        AccessLevel accessLevel,
         Map<String, String> libraries,
-        long written,
-        long clockAhead,
-        Set<String> unknown,
+        long writeBytesPerSecond,
+        long clockSkewMillis,
+        Set<String> unknownCommands,
         @Nullable SlotTable slots,
-        boolean shutOut) {
+        boolean clusterDown) {
 
     /** Enough for a first full copy of not much data, and for sentinels to make a former primary a replica. */
-    private static final long NEW_SECONDS = 20;
+    private static final long STARTUP_GRACE_SECONDS = 20;
 
-    /** A server that answers nothing. */
-    static Server silent(Node node, RedisCli cli, Answers nothing) {
+    static Server withoutReplies(Node node, RedisCli cli, QueryStatus status) {
         Equipment none = new Equipment(List.of(), "");
         return new Server(
                 node,
                 cli,
-                nothing,
+                status,
                 Fields.NONE,
                 Fields.NONE,
                 Fields.NONE,
                 none,
-                Rights.UNKNOWN,
+                AccessLevel.UNKNOWN,
                 Map.of(),
                 0,
                 0,
@@ -67,32 +66,32 @@ record Server(
                 false);
     }
 
-    /** The same with what it has written since an earlier answer. */
-    Server since(@Nullable Server before, long nanos) {
+    /** A copy with the write rate measured against an earlier sample. */
+    Server comparedWith(@Nullable Server before, long elapsedNanos) {
         String offset = "master_repl_offset";
         long bytes = before == null || !isPrimary() || !before.isPrimary()
                 ? 0
                 : info.number(offset, 0) - before.info.number(offset, 0);
-        long aSecond = (long) (Math.max(0, bytes) * 1e9 / Math.max(1, nanos));
+        long bytesPerSecond = (long) (Math.max(0, bytes) * 1e9 / Math.max(1, elapsedNanos));
         return new Server(
                 node,
                 cli,
-                answers,
+                queryStatus,
                 info,
                 before == null ? Fields.NONE : before.info,
                 settings,
-                equipment,
-                rights,
+                usersAndModules,
+                accessLevel,
                 libraries,
-                aSecond,
-                clockAhead,
-                unknown,
+                bytesPerSecond,
+                clockSkewMillis,
+                unknownCommands,
                 slots,
-                shutOut);
+                clusterDown);
     }
 
-    Place where() {
-        return answers.where();
+    Location where() {
+        return queryStatus.where();
     }
 
     NodeAddress address() {
@@ -100,15 +99,15 @@ record Server(
     }
 
     /** Whether it has just been started, and may need some more seconds to take its role. */
-    boolean isNew() {
-        return info.number("uptime_in_seconds", NEW_SECONDS) < NEW_SECONDS;
+    boolean hasJustStarted() {
+        return info.number("uptime_in_seconds", STARTUP_GRACE_SECONDS) < STARTUP_GRACE_SECONDS;
     }
 
     boolean isPrimary() {
         return info.is("role", "master") || info.is("role", "active-replica"); // KeyDB's takes writes
     }
 
-    /** Whether it answers, but shows no history, or counts replicas and lists none. */
+    /** Whether it is reachable, but reports no replication ID, or counts replicas without listing them. */
     boolean hidesReplication() {
         return node.reachable()
                 && (node.info() == null
@@ -116,8 +115,7 @@ record Server(
                                 && !info.values().containsKey("slave0")));
     }
 
-    /** The replicas that are attached to it and have all but the last writes. */
-    List<ReplicationInfo.AttachedReplica> attached() {
+    List<ReplicationInfo.AttachedReplica> onlineReplicas() {
         ReplicationInfo replication = node.info();
         return replication == null
                 ? List.of()
@@ -128,7 +126,7 @@ record Server(
 
     /** How many replicas count for {@code min-replicas-to-write}. */
     long goodReplicas() {
-        return info.number("min_slaves_good_slaves", attached().size());
+        return info.number("min_slaves_good_slaves", onlineReplicas().size());
     }
 
     /** How many keys it has in all databases; -1 if that is not known. */
@@ -140,45 +138,47 @@ record Server(
         if (!info.is("loading", "0")) {
             return -1;
         }
-        return Keyspace.keysIn(Keyspace.of(info.values()));
+        return Keyspace.totalKeys(Keyspace.of(info.values()));
     }
 
     /** A line for a shell that has this server carry out a command. */
-    String line(String command) {
+    String cliCommand(String command) {
         return cli.at(address(), command);
     }
 
     /** A line for a shell that changes a setting of this server, and the step that keeps the change over a restart. */
-    Cure set(String name, String value) {
+    FixText configSetFix(String name, String value) {
         String command = "CONFIG SET " + name + " " + RedisCli.quoted(value);
         // With -e a refusal ends the line, which would else wait in vain.
-        return name.equals(TargetSettings.APPENDS)
-                ? Cure.of(line("-e " + command) + " && " + Keeping.untilAppended(this))
-                        .persist(Keeping.step(this, true))
-                : keeping(line(command));
+        return name.equals(RecommendedSettings.APPENDONLY)
+                ? FixText.of(cliCommand("-e " + command) + " && " + Keeping.waitForAofCommand(this))
+                        .persist(Keeping.forServer(this, true))
+                : withPersistStep(cliCommand(command));
     }
 
     /** A line that changes this server, and the step that keeps the change over a restart. */
-    Cure keeping(String change) {
-        return Cure.of(change).persist(Keeping.step(this, false));
+    FixText withPersistStep(String change) {
+        return FixText.of(change).persist(Keeping.forServer(this, false));
     }
 
-    boolean writesUsersToItsFile() {
+    boolean storesUsersInConfigFile() {
         return settings.text("aclfile").isEmpty() && !info.is("config_file", "");
     }
 
     /**
-     * As {@link #keeping}, for a change of its users.
+     * As {@link #withPersistStep}, for a change of its users.
      *
      * @param withQuotes those of the new users that have a quote in their name or rules
      */
-    Cure keepingUsers(String change, List<String> withQuotes) {
-        if (!withQuotes.isEmpty() && writesUsersToItsFile()) {
-            return Cure.of("Give " + where() + " an aclfile and ask again, or take the quotes out of these users: "
-                    + Cure.words(String.join(", ", withQuotes))
+    FixText withUserPersistStep(String change, List<String> withQuotes) {
+        if (!withQuotes.isEmpty() && storesUsersInConfigFile()) {
+            return FixText.of("Give " + where() + " an aclfile and ask again, or take the quotes out of these users: "
+                    + FixText.sanitize(String.join(", ", withQuotes))
                     + ". With them it would not start after any CONFIG REWRITE, which sentinels send too");
         }
-        return settings.text("aclfile").isEmpty() ? keeping(change) : Cure.of(change + " && " + line("ACL SAVE"));
+        return settings.text("aclfile").isEmpty()
+                ? withPersistStep(change)
+                : FixText.of(change + " && " + cliCommand("ACL SAVE"));
     }
 
     /** A size as settings take it, rounded up. */
@@ -187,7 +187,7 @@ record Server(
     }
 
     /** A size for people. */
-    static String bytes(long number) {
+    static String formatBytes(long number) {
         return String.format(Locale.ROOT, "%,d bytes", number);
     }
 }

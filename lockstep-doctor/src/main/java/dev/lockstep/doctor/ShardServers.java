@@ -8,9 +8,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One shard and its servers.
+ * One shard, with its servers' replies to the health check's queries.
  *
- * @param shard as the topology has it
+ * @param shard its state in the topology
  * @param primary null if it has none
  */
 record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas) {
@@ -27,21 +27,21 @@ record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas
                 replicas.stream().map(change).flatMap(Optional::stream).toList());
     }
 
-    /** How many full copies its primary has begun since it started. */
-    long fullCopies() {
+    /** How many full syncs its primary has begun since it started. */
+    long fullSyncs() {
         return primary == null ? 0 : primary.info().number("sync_full", 0);
     }
 
-    /** Whether the primary has begun more full copies than its replicas account for. */
-    boolean repeatsFullCopies() {
-        return fullCopies() > replicas.size() + 1;
+    /** Whether the primary has begun more full syncs than its replicas account for. */
+    boolean hasRepeatedFullSyncs() {
+        return fullSyncs() > replicas.size() + 1;
     }
 
     String name() {
         return shard.name();
     }
 
-    Place where() {
-        return new Place(name(), null, shard.label());
+    Location where() {
+        return new Location(name(), null, shard.label());
     }
 }

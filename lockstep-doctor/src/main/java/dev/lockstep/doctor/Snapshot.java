@@ -6,11 +6,11 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * A deployment at one moment.
+ * A deployment's topology and current problems at one moment.
  *
- * @param topology as the watcher has it; a primary that was down before the watcher started is listed as the primary too
- * @param findings what is wrong with it now, the worst first
- * @param notChecked what could not be looked at
+ * @param topology the watcher's topology; a primary that was down before the watcher started is listed as the primary too
+ * @param findings what is wrong now, the worst first
+ * @param notChecked the health check rules that could not be evaluated
  */
 public record Snapshot(
         Instant at,

@@ -14,76 +14,92 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What was found out by trying, since settings do not show it.
+ * The results of the health check's live tests, for what settings do not show.
  *
- * @param logins by the name of the shard
- * @param open the data nodes that serve clients without a login
- * @param withoutVote the sentinels that refuse vote requests, each with the ACL user that lacks the right
- * @param failed the trials that gave no result, each under the rule that needs it
- * @param spread the addresses that lead to several servers
- * @param split the addresses that lead to several primaries
- * @param unserved see {@link Landings#unserved}
+ * @param logins whether the nodes accept each other's replication logins, by shard name
+ * @param unauthenticatedNodes the data nodes that serve clients without a login
+ * @param nonVotingSentinels the sentinels that reject vote requests, each with the ACL user that lacks the permission
+ * @param failed the tests that gave no result, each under the rule that needs it
+ * @param loadBalancedAddresses the addresses that lead to several servers
+ * @param splitBrainAddresses the addresses that lead to several primaries
+ * @param proxyFailure null unless a proxy could not reach a backend
  */
 record TrialResults(
         Map<String, Trials.Logins> logins,
-        Set<NodeAddress> open,
-        Map<NodeAddress, String> withoutVote,
+        Set<NodeAddress> unauthenticatedNodes,
+        Map<NodeAddress, String> nonVotingSentinels,
         List<NotChecked> failed,
-        Set<NodeAddress> spread,
-        Set<NodeAddress> split,
-        Landings.@Nullable Unserved unserved) {
+        Set<NodeAddress> loadBalancedAddresses,
+        Set<NodeAddress> splitBrainAddresses,
+        EndpointProbe.@Nullable ProxyFailure proxyFailure) {
 
-    static final TrialResults NOTHING =
+    static final TrialResults EMPTY =
             new TrialResults(Map.of(), Set.of(), Map.of(), List.of(), Set.of(), Set.of(), null);
 
-    TrialResults with(Landings landings) {
-        return new TrialResults(logins, open, withoutVote, failed, spread, landings.split(), landings.unserved());
+    TrialResults with(EndpointProbe probe) {
+        return new TrialResults(
+                logins,
+                unauthenticatedNodes,
+                nonVotingSentinels,
+                failed,
+                loadBalancedAddresses,
+                probe.splitBrainAddresses(),
+                probe.proxyFailure());
     }
 
     /** Tries the servers that have answered. */
-    static TrialResults by(
-            Trials trials, List<ShardServers> shards, List<Sentinel> sentinels, Set<NodeAddress> spread) {
-        TrialResults tried = new TrialResults(
-                new HashMap<>(), new HashSet<>(), new HashMap<>(), new ArrayList<>(), spread, Set.of(), null);
+    static TrialResults run(
+            Trials trials,
+            List<ShardServers> shards,
+            List<Sentinel> sentinels,
+            Set<NodeAddress> loadBalancedAddresses) {
+        TrialResults results = new TrialResults(
+                new HashMap<>(),
+                new HashSet<>(),
+                new HashMap<>(),
+                new ArrayList<>(),
+                loadBalancedAddresses,
+                Set.of(),
+                null);
         for (ShardServers shard : shards) {
             List<Server> answering = shard.all()
-                    .filter(server -> server.answers().answered(Set.of(Question.SETTINGS)))
+                    .filter(server -> server.queryStatus().hasSucceeded(Set.of(Query.SETTINGS)))
                     .toList();
             Server primary = shard.primary();
-            if (primary != null && answering.contains(primary) && !spread.contains(primary.address())) {
+            if (primary != null && answering.contains(primary) && !loadBalancedAddresses.contains(primary.address())) {
                 List<NodeAddress> nodes =
                         answering.stream().map(Server::address).toList();
-                tried.attempt(
+                results.attempt(
                         "passwords-differ",
                         primary.where(),
-                        () -> tried.logins.put(shard.name(), trials.logins(primary.address(), nodes)));
+                        () -> results.logins.put(shard.name(), trials.logins(primary.address(), nodes)));
             }
             answering.stream()
                     .filter(server -> server.settings().is("protected-mode", "no"))
-                    .forEach(server -> tried.attempt("open-to-all", server.where(), () -> {
+                    .forEach(server -> results.attempt("open-to-all", server.where(), () -> {
                         if (trials.servesStrangers(server.address())) {
-                            tried.open.add(server.address());
+                            results.unauthenticatedNodes.add(server.address());
                         }
                     }));
         }
         sentinels.stream()
-                .filter(sentinel -> !sentinel.answers().isNothing())
-                .forEach(sentinel -> tried.attempt("sentinel-cannot-vote", sentinel.where(), () -> {
+                .filter(sentinel -> !sentinel.queryStatus().hasAllFailed())
+                .forEach(sentinel -> results.attempt("sentinel-cannot-vote", sentinel.where(), () -> {
                     String user = trials.tryVote(sentinel.address());
                     if (user != null) {
-                        tried.withoutVote.put(sentinel.address(), user);
+                        results.nonVotingSentinels.put(sentinel.address(), user);
                     }
                 }));
-        return tried;
+        return results;
     }
 
-    private void attempt(String rule, Place where, Runnable trial) {
+    private void attempt(String rule, Location where, Runnable trial) {
         try {
             trial.run();
         } catch (RedisCommandInterruptedException e) {
             throw e;
         } catch (RedisException e) {
-            failed.add(new NotChecked(rule, where.name(), Causes.rootText(e)));
+            failed.add(new NotChecked(rule, where.name(), Causes.rootMessage(e)));
         }
     }
 }

@@ -1,40 +1,41 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.TargetSettings.NEEDED_REPLICAS;
+import static dev.lockstep.doctor.RecommendedSettings.MIN_REPLICAS_TO_WRITE;
 
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Whether a server takes writes as a primary, according to its INFO and settings: no write is tried. */
-record WriteCheck(Server server, TargetSettings targets) {
+/** Determines from a server's INFO and settings whether it would reject writes as a primary, and suggests fixes. No write is attempted. */
+record WriteCheck(Server server, RecommendedSettings recommended) {
 
-    static final String AWAIT_LOADING = "Wait until it has read it";
-    static final String EVICT = "Or, if it is only a cache, let it delete any key to make room";
+    static final String LOADING_FIX = "Wait until it has read it";
+    static final String EVICTION_CAVEAT = "Or, if it is only a cache, let it delete any key to make room";
 
-    private static final String STOPS_WITHOUT_SAVES = "stop-writes-on-bgsave-error";
-    private static final String SAVES = "save";
-    private static final String GOOD_REPLICAS = "min_slaves_good_slaves"; // only there if some are needed
-    private static final String SNAPSHOT = "rdb_last_bgsave_status";
-    private static final String APPENDED = "aof_last_write_status";
-    private static final String REWRITTEN = "aof_last_bgrewrite_status";
+    private static final String STOP_WRITES_SETTING = "stop-writes-on-bgsave-error";
+    private static final String SAVE_SETTING = "save";
+    // only present if min-replicas-to-write is set
+    private static final String GOOD_REPLICAS = "min_slaves_good_slaves";
+    private static final String RDB_STATUS = "rdb_last_bgsave_status";
+    private static final String AOF_WRITE_STATUS = "aof_last_write_status";
+    private static final String AOF_REWRITE_STATUS = "aof_last_bgrewrite_status";
 
     /**
      * Why writes are refused.
      *
      * @param error begins with the first word of the error that callers get
      */
-    record Refusal(String error, Cure cure) {}
+    record Refusal(String error, FixText fix) {}
 
-    /** The settings without which an INFO does not say whether writes are taken; none if all is well. */
-    static List<String> undecided(Fields info) {
+    /** The settings that are needed besides this INFO to determine whether writes are accepted; usually none. */
+    static List<String> settingsNeededFor(Fields info) {
         List<String> names = new ArrayList<>();
         if (!info.text(GOOD_REPLICAS).isEmpty()) {
-            names.add(NEEDED_REPLICAS);
+            names.add(MIN_REPLICAS_TO_WRITE);
         }
-        if (info.is(SNAPSHOT, "err")) {
-            names.addAll(List.of(STOPS_WITHOUT_SAVES, SAVES));
+        if (info.is(RDB_STATUS, "err")) {
+            names.addAll(List.of(STOP_WRITES_SETTING, SAVE_SETTING));
         }
         return names;
     }
@@ -44,104 +45,112 @@ record WriteCheck(Server server, TargetSettings targets) {
         Fields info = server.info();
         List<Refusal> refusals = new ArrayList<>();
         long good = info.number(GOOD_REPLICAS, Long.MAX_VALUE);
-        long needed = server.settings().number(NEEDED_REPLICAS, 1);
+        long needed = server.settings().number(MIN_REPLICAS_TO_WRITE, 1);
         if (good < needed) {
-            Cure fewer = targets.set(NEEDED_REPLICAS); // empty if the settings are unknown
+            FixText lowerMinimumFix = recommended.fixFor(MIN_REPLICAS_TO_WRITE); // empty if the settings are unknown
             refusals.add(new Refusal(
-                    "NOREPLICAS: " + good + " replicas are in step, and " + NEEDED_REPLICAS + " is " + needed,
-                    new Cure()
-                            .then("Bring the replicas back")
-                            .then(fewer)
-                            .choice(
-                                    TargetSettings.OTHER_NEED,
-                                    fewer.isEmpty() ? server.set(NEEDED_REPLICAS, Long.toString(good)) : new Cure())));
+                    "NOREPLICAS: " + good + " replicas are in step, and " + MIN_REPLICAS_TO_WRITE + " is " + needed,
+                    new FixText()
+                            .add("Bring the replicas back")
+                            .add(lowerMinimumFix)
+                            .addOptIn(
+                                    RecommendedSettings.MIN_REPLICAS_CAVEAT,
+                                    lowerMinimumFix.isEmpty()
+                                            ? server.configSetFix(MIN_REPLICAS_TO_WRITE, Long.toString(good))
+                                            : new FixText())));
         }
-        if (evictsNothing() && used() > most()) {
+        if (cannotEvict() && usedBytes() > maxMemoryBytes()) {
             refusals.add(new Refusal(
-                    "OOM: its memory is full (maxmemory is " + Server.bytes(most()) + "), and "
+                    "OOM: its memory is full (maxmemory is " + Server.formatBytes(maxMemoryBytes()) + "), and "
                             + info.text("maxmemory_policy") + " lets it evict nothing",
-                    moreMemory()));
+                    memoryFix()));
         }
-        if (stopsWithoutSaves()) {
+        if (isBlockedByRdbError()) {
             refusals.add(new Refusal(
-                    "MISCONF: its last save to disk failed (" + SNAPSHOT + ":err)",
-                    new Cure()
-                            .then(saveAgain())
-                            .choice(
+                    "MISCONF: its last save to disk failed (" + RDB_STATUS + ":err)",
+                    new FixText()
+                            .add(failedSaveFix())
+                            .addOptIn(
                                     "Or let it accept writes that a restart will lose",
-                                    server.line("CONFIG SET " + STOPS_WITHOUT_SAVES + " no"))));
+                                    server.cliCommand("CONFIG SET " + STOP_WRITES_SETTING + " no"))));
         }
-        if (stopsWithoutAppending()) {
+        if (isBlockedByAofError()) {
             refusals.add(new Refusal(
-                    "MISCONF: it cannot write its append-only file (" + APPENDED + ":err)", Cure.of(saveAgain())));
+                    "MISCONF: it cannot write its append-only file (" + AOF_WRITE_STATUS + ":err)",
+                    FixText.of(failedSaveFix())));
         }
         if (info.is("loading", "1")) {
-            refusals.add(new Refusal("LOADING: it is reading its data from disk", Cure.of(AWAIT_LOADING)));
+            refusals.add(new Refusal("LOADING: it is reading its data from disk", FixText.of(LOADING_FIX)));
         }
         return refusals;
     }
 
     /** What to do about a failed save. */
-    String saveAgain() {
+    String failedSaveFix() {
         String folder = server.settings().text("dir");
-        boolean appends = server.info().is(APPENDED, "err") || server.info().is(REWRITTEN, "err");
-        return new Cure()
-                .then(
+        boolean aofFailed =
+                server.info().is(AOF_WRITE_STATUS, "err") || server.info().is(AOF_REWRITE_STATUS, "err");
+        return new FixText()
+                .add(
                         "Repair that on its machine. Its log says why: mostly "
-                                + (folder.isEmpty() ? "its folder" : Cure.words(folder))
+                                + (folder.isEmpty() ? "its folder" : FixText.sanitize(folder))
                                 + " is full or may not be written to, or the server may not reserve memory (vm.overcommit_memory=1). Then:")
-                .then(server.info().is(SNAPSHOT, "err") ? server.line("BGSAVE SCHEDULE") : "")
-                .then(appends ? server.line("BGREWRITEAOF") : "")
+                .add(server.info().is(RDB_STATUS, "err") ? server.cliCommand("BGSAVE SCHEDULE") : "")
+                .add(aofFailed ? server.cliCommand("BGREWRITEAOF") : "")
                 .toString();
     }
 
-    /** What it could not save, by the fields of its INFO, though nothing says that it refuses writes for it. */
-    List<String> unsaved() {
-        return Stream.of(SNAPSHOT, APPENDED, REWRITTEN)
+    /** The INFO fields that report a persistence error which is not known to block writes. */
+    List<String> nonBlockingSaveFailures() {
+        return Stream.of(RDB_STATUS, AOF_WRITE_STATUS, AOF_REWRITE_STATUS)
                 .filter(field -> server.info().is(field, "err"))
-                .filter(field -> !server.isPrimary() || !stopsWithout(field))
+                .filter(field -> !server.isPrimary() || !isBlockedBy(field))
                 .toList();
     }
 
-    private boolean stopsWithout(String field) {
-        return (field.equals(SNAPSHOT) && stopsWithoutSaves()) || (field.equals(APPENDED) && stopsWithoutAppending());
+    private boolean isBlockedBy(String field) {
+        return (field.equals(RDB_STATUS) && isBlockedByRdbError())
+                || (field.equals(AOF_WRITE_STATUS) && isBlockedByAofError());
     }
 
-    private boolean stopsWithoutSaves() {
-        return server.info().is(SNAPSHOT, "err")
-                && server.settings().is(STOPS_WITHOUT_SAVES, "yes")
-                && !server.settings().text(SAVES).isEmpty();
+    private boolean isBlockedByRdbError() {
+        return server.info().is(RDB_STATUS, "err")
+                && server.settings().is(STOP_WRITES_SETTING, "yes")
+                && !server.settings().text(SAVE_SETTING).isEmpty();
     }
 
-    private boolean stopsWithoutAppending() {
-        return server.info().is("aof_enabled", "1") && server.info().is(APPENDED, "err");
+    private boolean isBlockedByAofError() {
+        return server.info().is("aof_enabled", "1") && server.info().is(AOF_WRITE_STATUS, "err");
     }
 
     /** The memory that counts; buffers of replicas do not. */
-    long used() {
+    long usedBytes() {
         return server.info().number("used_memory", 0) - server.info().number("mem_not_counted_for_evict", 0);
     }
 
-    /** The memory that it may use; 0 for all. */
-    long most() {
+    /** 0 means no limit. */
+    long maxMemoryBytes() {
         return server.info().number("maxmemory", 0);
     }
 
     boolean isNearlyFull() {
-        return evictsNothing() && used() > most() / 10 * 9;
+        return cannotEvict() && usedBytes() > maxMemoryBytes() / 10 * 9;
     }
 
-    /** Whether it may use so much memory and no more, and would not make room by itself. */
-    boolean evictsNothing() {
+    /** Whether it has a memory limit, and would evict nothing on reaching it. */
+    boolean cannotEvict() {
         String policy = server.info().text("maxmemory_policy");
-        return most() > 0 && (policy.equals("noeviction") || (policy.startsWith("volatile-") && !hasKeysThatExpire()));
+        return maxMemoryBytes() > 0
+                && (policy.equals("noeviction") || (policy.startsWith("volatile-") && !hasKeysThatExpire()));
     }
 
     private boolean hasKeysThatExpire() {
         return Keyspace.of(server.info().values()).stream().anyMatch(database -> database.expires() > 0);
     }
 
-    Cure moreMemory() {
-        return new Cure().then(targets.sameMemory()).choice(EVICT, server.set("maxmemory-policy", "allkeys-lru"));
+    FixText memoryFix() {
+        return new FixText()
+                .add(recommended.maxMemoryFix())
+                .addOptIn(EVICTION_CAVEAT, server.configSetFix("maxmemory-policy", "allkeys-lru"));
     }
 }

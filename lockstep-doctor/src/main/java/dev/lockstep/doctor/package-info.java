@@ -1,10 +1,9 @@
 /**
- * Looks at a deployment, and names what is wrong with it now, and what will lose data, serve old data or keep a failover from
- * succeeding.
+ * Health checks for a Redis deployment: what is wrong now, and what could lose data, serve stale data or prevent a failover.
  *
- * <p>Starting points: {@link dev.lockstep.doctor.Doctor}, which examines everything once; {@link dev.lockstep.doctor.Observation}, which
- * may be asked every second for what is wrong now; {@code Rule}, of which each is a pure function of the servers' answers. Promise: it
- * reads only, and needs no right but those of what it asks; a rule whose question was refused is listed as not checked.
+ * <p>Start with {@link dev.lockstep.doctor.Doctor}, which checks everything once, and {@link dev.lockstep.doctor.Observation}, which can be
+ * polled for the current state. Each {@code Rule} is a pure function of the servers' replies. The checks are read-only, and need only the
+ * permissions of their queries; a rule whose query was rejected is listed as not checked.
  */
 @NullMarked
 package dev.lockstep.doctor;

@@ -108,7 +108,7 @@ final class Given {
                 Fields.NONE,
                 settings,
                 equipment,
-                Rights.CHANGES,
+                AccessLevel.ADMIN,
                 Map.of(),
                 written,
                 ahead,
@@ -117,9 +117,9 @@ final class Given {
                 shutOut);
     }
 
-    private static Answers answers(Node node) {
+    private static QueryStatus answers(Node node) {
         String address = node.address().toString();
-        return new Answers(new Place("mymaster", address, address), Map.of());
+        return new QueryStatus(new Location("mymaster", address, address), Map.of());
     }
 
     /** A server that does not answer. */
@@ -133,8 +133,8 @@ final class Given {
                 null,
                 true,
                 ProblemCause.CONNECTION_REFUSED);
-        Answers nothing = Answers.nothing(answers(node).where(), why);
-        return Server.silent(node, cli, nothing);
+        QueryStatus nothing = QueryStatus.allFailed(answers(node).where(), why);
+        return Server.withoutReplies(node, cli, nothing);
     }
 
     Given primary(Fields info, Fields settings) {
@@ -211,8 +211,9 @@ final class Given {
                 "name", "mymaster", "ip", named, "port", "6379", "quorum", "2", "down-after-milliseconds", "5000");
         SentinelView view =
                 new SentinelView(address, problem == null, problem, primaryNamed, 1, flags, replicas.size(), others);
-        Place where = new Place(null, address.toString(), "sentinel " + address);
-        Answers answers = problem == null ? new Answers(where, Map.of()) : Answers.nothing(where, problem);
+        Location where = new Location(null, address.toString(), "sentinel " + address);
+        QueryStatus answers =
+                problem == null ? new QueryStatus(where, Map.of()) : QueryStatus.allFailed(where, problem);
         sentinels.add(new Sentinel(view, primaryNamed, cli, answers, Fields.NONE, fields(usual, group), noQuorum));
         return this;
     }
@@ -232,7 +233,7 @@ final class Given {
                 List.of(new ShardServers(shard, primary, replicas)),
                 sentinels,
                 Electorate.of(sentinels.stream().map(Sentinel::view).toList()),
-                SlotDoubts.of(maps),
+                SlotAnomalies.of(maps),
                 new TrialResults(Map.of(), open, Map.of(), List.of(), Set.of(), Set.of(), null),
                 Map.of(),
                 false);
@@ -240,14 +241,14 @@ final class Given {
 
     /** What is found, notes left out. */
     List<Finding> found() {
-        return Rule.findings(Rule.all(), facts()).stream()
+        return Rule.evaluate(Rule.all(), facts()).stream()
                 .filter(finding -> finding.severity() != Severity.NOTE)
                 .toList();
     }
 
     /** Of the first finding with this code. */
     String cure(String code) {
-        return Rule.findings(Rule.all(), facts()).stream()
+        return Rule.evaluate(Rule.all(), facts()).stream()
                 .filter(finding -> finding.code().equals(code))
                 .findFirst()
                 .orElseThrow()
@@ -263,7 +264,7 @@ final class Given {
 
     /** What {@code status} says of it. */
     List<String> seen() {
-        return Rule.findings(Rule.present(), facts()).stream()
+        return Rule.evaluate(Rule.stateRules(), facts()).stream()
                 .map(Finding::seen)
                 .toList();
     }

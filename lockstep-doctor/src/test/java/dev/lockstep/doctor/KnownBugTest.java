@@ -13,7 +13,8 @@ class KnownBugTest {
 
     private static boolean isIn(String product, String numbers) {
         return KnownBug.ALL.stream()
-                .anyMatch(bug -> bug.isIn(ServerVersion.parse(product.toLowerCase(Locale.ROOT) + " " + numbers)));
+                .anyMatch(
+                        bug -> bug.isPresentIn(ServerVersion.parse(product.toLowerCase(Locale.ROOT) + " " + numbers)));
     }
 
     @Test

@@ -157,7 +157,7 @@ class PasteTest {
             assertThat(offered(given)).contains("2 REPLICAOF 10.0.0.1 6379");
             assertThat(given.cure("wrong-role").contains("nothing that it lacks"))
                     .isEqualTo(offset.equals("900"));
-            assertThat(given.cure("wrong-role")).contains(Promotion.KEEP_ROLES);
+            assertThat(given.cure("wrong-role")).contains(PromotionCommands.PERSIST_ROLES_ADVICE);
         }
     }
 
@@ -171,7 +171,7 @@ class PasteTest {
                 .primary(info("sync_full", "7", "slave0", Given.ONLINE.replace("900", "0")), settings())
                 .replica(info("master_link_status", "down"), settings())
                 .facts();
-        assertThat(Rule.lasting(Rule.present(), now, before))
+        assertThat(Rule.persistentFindings(Rule.stateRules(), now, before))
                 .singleElement()
                 .satisfies(finding -> assertThat(finding.seen()).contains("has not loaded a full copy", "begun 7"));
     }

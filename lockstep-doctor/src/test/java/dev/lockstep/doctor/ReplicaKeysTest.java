@@ -27,7 +27,7 @@ class ReplicaKeysTest {
             the same, with load | 500 2000 300 10 up 97  | 500 5000 300 7000 up 97| false
             """)
     void a_replica_lacks_keys_only_if_no_timing_explains_it(String name, String before, String now, boolean found) {
-        assertThat(Rule.lasting(Rule.all(), look(now), look(before)).stream()
+        assertThat(Rule.persistentFindings(Rule.all(), look(now), look(before)).stream()
                         .anyMatch(finding -> finding.code().equals("replica-lacks-keys")))
                 .as(name)
                 .isEqualTo(found);

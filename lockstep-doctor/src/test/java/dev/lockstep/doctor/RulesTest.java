@@ -45,7 +45,7 @@ class RulesTest {
     @Test
     void what_a_death_would_cost_is_always_told() {
         ObservedFacts facts = group(info(), settings()).facts();
-        assertThat(Rule.findings(Rule.all(), facts))
+        assertThat(Rule.evaluate(Rule.all(), facts))
                 .filteredOn(finding -> finding.code().equals("loss-now"))
                 .singleElement()
                 .satisfies(finding -> assertThat(finding.seen()).contains("10.0.0.2:6379 lacks 100 bytes"));

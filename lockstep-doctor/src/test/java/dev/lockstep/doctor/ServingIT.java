@@ -114,7 +114,8 @@ class ServingIT {
             ServerVersion release = ServerVersion.parse(cluster.serverVersion().toLowerCase(Locale.ROOT));
             assertThat(codes(cluster).contains("known-bug"))
                     .as(release.toString())
-                    .isEqualTo(KnownBug.ALL.stream().anyMatch(bug -> !bug.sentinels() && bug.isIn(release)));
+                    .isEqualTo(
+                            KnownBug.ALL.stream().anyMatch(bug -> !bug.affectsSentinels() && bug.isPresentIn(release)));
         }
     }
 }

@@ -42,14 +42,14 @@ class WriteCheckTest {
                 loading:0\r
                 """;
         assertThat(refusals(well, Map.of())).isEmpty();
-        assertThat(check(well, Map.of()).unsaved()).isEmpty();
-        assertThat(WriteCheck.undecided(Fields.ofInfo(well))).isEmpty();
+        assertThat(check(well, Map.of()).nonBlockingSaveFailures()).isEmpty();
+        assertThat(WriteCheck.settingsNeededFor(Fields.ofInfo(well))).isEmpty();
     }
 
     @Test
     void withTooFewReplicasItRefuses() {
         String one = "min_slaves_good_slaves:1\n";
-        assertThat(WriteCheck.undecided(Fields.ofInfo(one))).containsExactly("min-replicas-to-write");
+        assertThat(WriteCheck.settingsNeededFor(Fields.ofInfo(one))).containsExactly("min-replicas-to-write");
         assertThat(refusals(one, Map.of("min-replicas-to-write", "2")))
                 .containsExactly("NOREPLICAS: 1 replicas are in step, and min-replicas-to-write is 2");
         assertThat(refusals(one, Map.of("min-replicas-to-write", "1"))).isEmpty();
@@ -78,15 +78,15 @@ class WriteCheckTest {
     void aFailedSaveStopsWritesIfTheSettingsSaySo() {
         String failed = "rdb_last_bgsave_status:err";
         Map<String, String> stops = Map.of("stop-writes-on-bgsave-error", "yes", "save", "3600 1");
-        assertThat(WriteCheck.undecided(Fields.ofInfo(failed))).containsAll(stops.keySet());
+        assertThat(WriteCheck.settingsNeededFor(Fields.ofInfo(failed))).containsAll(stops.keySet());
         assertThat(refusals(failed, stops)).singleElement().asString().startsWith("MISCONF: ");
-        assertThat(check(failed, stops).unsaved()).isEmpty();
+        assertThat(check(failed, stops).nonBlockingSaveFailures()).isEmpty();
         for (Map<String, String> goesOn : List.of(
                 Map.of("stop-writes-on-bgsave-error", "no", "save", "3600 1"),
                 Map.of("stop-writes-on-bgsave-error", "yes", "save", ""),
                 Map.<String, String>of())) {
             assertThat(refusals(failed, goesOn)).isEmpty();
-            assertThat(check(failed, goesOn).unsaved()).containsExactly("rdb_last_bgsave_status");
+            assertThat(check(failed, goesOn).nonBlockingSaveFailures()).containsExactly("rdb_last_bgsave_status");
         }
     }
 

@@ -1,7 +1,8 @@
 package dev.lockstep.drill;
 
 /**
- * A way in which a client breaks a promise. One occurrence makes a verdict INVALID.
+ * A kind of consistency or availability violation that a drill (a fault-injection test) can detect in a client. One occurrence makes the
+ * verdict INVALID.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
@@ -45,7 +46,7 @@ public enum Anomaly {
         return title;
     }
 
-    /** One sentence. */
+    /** A one-sentence explanation. */
     public String meaning() {
         return meaning;
     }

@@ -4,12 +4,12 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a drill found out about one way to keep a cache.
+ * The result of a database drill (a fault-injection test) for one caching strategy.
  *
- * @param name such as {@code never older}
+ * @param name the strategy's name, such as {@code never older}
  * @param isControl whether the cache runs only for comparison
  * @param settings the cache's settings, one line each
- * @param findings one for each {@link Disagreement}, in their order
+ * @param findings one for each kind of {@link Disagreement} between cache and database, in declaration order
  */
 public record CacheResult(
         String name,
@@ -21,21 +21,22 @@ public record CacheResult(
         Throughput throughput) {
 
     /**
-     * What was measured, whatever the verdict.
+     * The cache's statistics, whatever the verdict.
      *
-     * @param reads rows that were read
-     * @param hits the share of those that Redis or a near cache answered, from 0 to 1
-     * @param calmHits the same outside of faults; -1 if there were hardly any reads
-     * @param commits transactions that were committed
-     * @param failures calls that ended with an exception, by their reason
-     * @param allowed reads that got an older value than was committed before them, as the promise allows
-     * @param part how long the cache held up a transaction
-     * @param fromReplica reads whose own load a replica of the database answered; they are judged like all others
-     * @param excused old values among those that do not count: an older release returned them, or a cache that is soon equal
-     *     counted them while its pod could reach only the replica
-     * @param nearHits reads that a near cache answered
+     * @param reads the number of rows read
+     * @param hits the hit ratio of Redis and near caches together, from 0 to 1
+     * @param calmHits the hit ratio outside of faults; -1 if there were too few reads
+     * @param commits committed transactions
+     * @param failures calls that ended with an exception, by reason
+     * @param allowed stale reads that the cache's consistency level permits
+     * @param part the latency that the cache added to transactions
+     * @param fromReplica reads that loaded their row from a database replica; they are checked like all others
+     * @param excused stale reads among those that are not violations: an older release returned them, or an eventually consistent
+     *     ({@code SOON_EQUAL}) cache counted them as replica reads while its process could reach only the replica
+     * @param nearHits reads served by a near cache
      * @param refreshes values that were reloaded before they expired
-     * @param refused transactions that failed although writers were {@linkplain DatabaseOutage#dueNanos due} to be back
+     * @param refused transactions that failed after writers were {@linkplain DatabaseOutage#dueNanos expected} to have recovered from a
+     *     database fault
      */
     public record Figures(
             long reads,
@@ -87,11 +88,12 @@ public record CacheResult(
     }
 
     /**
-     * How long a cache held up transactions, in nanoseconds: its work before and after the commit. This excludes the commit itself,
-     * and waits for locks on the application's rows.
+     * The latency that a cache added to transactions, in nanoseconds: its work before and after the commit. This excludes the commit
+     * itself, and waits for locks on the application's rows.
      *
-     * @param median outside of faults, as {@code p99}; -1 if there was none
-     * @param longest at any time
+     * @param median the median outside of faults; -1 if there was no such transaction
+     * @param p99 the 99th percentile, likewise
+     * @param longest the maximum over the whole drill
      */
     public record Part(long median, long p99, long longest) {}
 

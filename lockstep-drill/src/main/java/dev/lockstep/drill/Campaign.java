@@ -13,7 +13,7 @@ import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 
 /**
- * Drills of consecutive seeds, one after another, each with its report in one folder, and a summary.
+ * A series of drills (fault-injection tests) with consecutive seeds. Their reports and a summary are written to one folder.
  *
  * <p>The folder keeps the results, so a restarted campaign continues where it stopped. A drill that cannot run to its end counts as
  * UNKNOWN, and the others still run. Not thread-safe.
@@ -37,30 +37,34 @@ public final class Campaign {
     }
 
     /** What a campaign keeps of a drill of any kind. The first four are as in {@link Entry}. */
-    private record Finished(Verdict verdict, String headline, String controls, String faults, String page) {}
+    private record DrillOutcome(Verdict verdict, String headline, String controls, String faults, String reportHtml) {}
 
     private interface Task {
-        Finished run() throws InterruptedException;
+        DrillOutcome run() throws InterruptedException;
     }
 
     /** A drill that has yet to run, with the command line that repeats it. */
-    private record Planned(String command, Task task) {}
+    private record PlannedDrill(String command, Task task) {}
 
     private final long firstSeed;
     private final int count;
-    private final LongFunction<Planned> plan;
+    private final LongFunction<PlannedDrill> drillForSeed;
     private final Path folder;
 
     /**
-     * A plan of drills.
+     * Creates a campaign of client drills.
      *
-     * @param settings of the first one; the others differ in their seed only, which grows by one
-     * @param count how many, from 1
-     * @param folder for {@code seed-N.html}, {@code results.tsv} and {@code summary.txt}; made if it is missing
+     * @param settings the settings of the first drill; the others differ only in their seed, which increases by one
+     * @param count the number of drills, at least 1
+     * @param folder receives {@code seed-N.html}, {@code results.tsv} and {@code summary.txt}; created if missing
      * @param listener receives the progress of each drill
      */
     public Campaign(DrillSettings settings, int count, Path folder, DrillListener listener) {
-        this(settings, count, folder, each -> new Drill(each).listener(listener).run());
+        this(
+                settings,
+                count,
+                folder,
+                seedSettings -> new Drill(seedSettings).listener(listener).run());
     }
 
     Campaign(DrillSettings settings, int count, Path folder, Runner runner) {
@@ -78,42 +82,46 @@ public final class Campaign {
         this(settings.seed(), count, folder, seed -> plan(settings.withSeed(seed), listener));
     }
 
-    private Campaign(long firstSeed, int count, Path folder, LongFunction<Planned> plan) {
+    private Campaign(long firstSeed, int count, Path folder, LongFunction<PlannedDrill> drillForSeed) {
         DrillSettings.require(count >= 1, "a campaign has at least one drill; got " + count);
         this.firstSeed = firstSeed;
         this.count = count;
         this.folder = folder;
-        this.plan = plan;
+        this.drillForSeed = drillForSeed;
     }
 
-    private static Planned plan(DrillSettings settings, Runner runner) {
-        return new Planned(settings.command(), () -> {
+    private static PlannedDrill plan(DrillSettings settings, Runner runner) {
+        return new PlannedDrill(settings.command(), () -> {
             DrillResult result = runner.run(settings);
-            String faults = inShort(result.faults());
-            return new Finished(
-                    result.verdict(), Headline.of(result), Headline.controls(result), faults, Report.html(result));
+            String faults = faultIds(result.faults());
+            return new DrillOutcome(
+                    result.verdict(),
+                    Headline.of(result),
+                    Headline.describeControls(result),
+                    faults,
+                    Report.html(result));
         });
     }
 
-    private static Planned plan(DatabaseDrillSettings settings, DrillListener listener) {
-        return new Planned(settings.command(), () -> {
+    private static PlannedDrill plan(DatabaseDrillSettings settings, DrillListener listener) {
+        return new PlannedDrill(settings.command(), () -> {
             DatabaseResult result =
                     new DatabaseDrill(settings).listener(listener).run();
-            String faults = inShort(result.faults());
-            return new Finished(
+            String faults = faultIds(result.faults());
+            return new DrillOutcome(
                     result.verdict(), result.headline(), result.controls(), faults, DatabaseReport.html(result));
         });
     }
 
-    private static Planned plan(CopyDrillSettings settings, DrillListener listener) {
-        return new Planned(settings.command(), () -> {
+    private static PlannedDrill plan(CopyDrillSettings settings, DrillListener listener) {
+        return new PlannedDrill(settings.command(), () -> {
             CopyResult result = new CopyDrill(settings).listener(listener).run();
-            return new Finished(
+            return new DrillOutcome(
                     result.verdict(), result.headline(), "", result.faultsInShort(), CopyReport.html(result));
         });
     }
 
-    private static String inShort(List<FaultWindow> faults) {
+    private static String faultIds(List<FaultWindow> faults) {
         return faults.stream().map(fault -> fault.kind().id()).collect(Collectors.joining(","));
     }
 
@@ -132,8 +140,8 @@ public final class Campaign {
             CampaignResults results = new CampaignResults(folder.resolve("results.tsv"));
             for (int i = 0; i < count; i++) {
                 long seed = firstSeed + i;
-                Planned drill = plan.apply(seed);
-                Entry entry = results.of(seed, drill.command());
+                PlannedDrill drill = drillForSeed.apply(seed);
+                Entry entry = results.find(seed, drill.command());
                 if (entry == null) {
                     entry = run(seed, drill);
                     results.add(entry);
@@ -147,12 +155,17 @@ public final class Campaign {
         return entries;
     }
 
-    private Entry run(long seed, Planned drill) throws InterruptedException {
+    private Entry run(long seed, PlannedDrill drill) throws InterruptedException {
         try {
-            Finished done = drill.task().run();
-            ReportPage.write(done.page(), folder.resolve("seed-" + seed + ".html"));
+            DrillOutcome outcome = drill.task().run();
+            ReportPage.write(outcome.reportHtml(), folder.resolve("seed-" + seed + ".html"));
             return new Entry(
-                    seed, done.verdict().kind(), done.headline(), done.controls(), done.faults(), drill.command());
+                    seed,
+                    outcome.verdict().kind(),
+                    outcome.headline(),
+                    outcome.controls(),
+                    outcome.faults(),
+                    drill.command());
         } catch (RuntimeException e) {
             // Code that waits for servers wraps an interrupt in an exception of its own.
             if (Thread.interrupted() || Causes.find(e, InterruptedException.class) != null) {
@@ -160,17 +173,18 @@ public final class Campaign {
                 stopped.initCause(e);
                 throw stopped;
             }
-            String why = String.valueOf(e.getMessage()).replaceAll("\\s+", " ");
-            return new Entry(seed, Verdict.Kind.UNKNOWN, "The drill failed: " + why, "", "", drill.command());
+            String reason = String.valueOf(e.getMessage()).replaceAll("\\s+", " ");
+            return new Entry(seed, Verdict.Kind.UNKNOWN, "The drill failed: " + reason, "", "", drill.command());
         }
     }
 
-    /** How many of each verdict, then a line for each seed. */
+    /** Formats the count of each verdict, followed by a line for each seed. */
     public static String summary(List<Entry> entries) {
         StringBuilder text = new StringBuilder();
         for (Verdict.Kind kind : Verdict.Kind.values()) {
-            long of = entries.stream().filter(entry -> entry.verdict() == kind).count();
-            text.append(of).append(' ').append(kind).append(kind == Verdict.Kind.UNKNOWN ? "\n" : ", ");
+            long verdictCount =
+                    entries.stream().filter(entry -> entry.verdict() == kind).count();
+            text.append(verdictCount).append(' ').append(kind).append(kind == Verdict.Kind.UNKNOWN ? "\n" : ", ");
         }
         for (Entry entry : entries) {
             text.append(entry.verdict())

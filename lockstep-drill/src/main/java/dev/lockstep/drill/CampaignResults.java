@@ -8,18 +8,21 @@ import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The results of a campaign in a file: a line for each drill, appended when it has ended. Not thread-safe. */
+/**
+ * The tab-separated results file of a campaign (a series of drills with consecutive seeds). A line is appended as each drill ends. Not
+ * thread-safe.
+ */
 final class CampaignResults {
-    private static final String HEAD = "seed\tverdict\tresult\tcontrols\tfaults\tagain\n";
+    private static final String HEADER = "seed\tverdict\tresult\tcontrols\tfaults\tagain\n";
     private static final int COLUMNS = 6;
 
     private final Path file;
-    private final Map<Long, Campaign.Entry> known = new HashMap<>();
+    private final Map<Long, Campaign.Entry> entriesBySeed = new HashMap<>();
 
     /** Reads the file if it exists. An incomplete last line means that its writer died, so that drill runs again. */
     CampaignResults(Path file) throws IOException {
         this.file = file;
-        StringBuilder whole = new StringBuilder(HEAD);
+        StringBuilder completeLines = new StringBuilder(HEADER);
         if (Files.exists(file)) {
             String text = Files.readString(file);
             text.substring(0, text.lastIndexOf('\n') + 1).lines().skip(1).forEach(line -> {
@@ -35,11 +38,11 @@ final class CampaignResults {
                         columns[3],
                         columns[4],
                         columns[5]);
-                known.put(entry.seed(), entry);
-                whole.append(line).append('\n');
+                entriesBySeed.put(entry.seed(), entry);
+                completeLines.append(line).append('\n');
             });
         }
-        Files.writeString(file, whole);
+        Files.writeString(file, completeLines);
     }
 
     /**
@@ -47,8 +50,8 @@ final class CampaignResults {
      *
      * @throws IllegalArgumentException if the seed was drilled with other settings
      */
-    Campaign.@Nullable Entry of(long seed, String command) {
-        Campaign.Entry entry = known.get(seed);
+    Campaign.@Nullable Entry find(long seed, String command) {
+        Campaign.Entry entry = entriesBySeed.get(seed);
         if (entry != null && !entry.command().equals(command)) {
             throw new IllegalArgumentException(file + " has the result of other settings for seed " + seed + ": "
                     + entry.command() + ". Name another folder with --out");

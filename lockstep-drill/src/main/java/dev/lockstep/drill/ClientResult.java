@@ -7,12 +7,12 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What a drill found out about one client.
+ * The result of a drill (a fault-injection test) for one client.
  *
- * @param name such as {@code Lockstep}
- * @param settings the client's settings that are not defaults, one line each
- * @param findings one for each {@link Anomaly} that was judged, in their order
- * @param notJudged the promises that the client declined at its start, because they do not hold there, each with its reason
+ * @param name the client's name, such as {@code Lockstep}
+ * @param settings the client's non-default settings, one line each
+ * @param findings one for each {@link Anomaly} that was checked, in declaration order
+ * @param notJudged the guarantees that the client declared unsupported on this deployment at startup, each with its reason
  */
 public record ClientResult(
         String name,
@@ -29,7 +29,7 @@ public record ClientResult(
         notJudged = Collections.unmodifiableMap(new TreeMap<>(notJudged));
     }
 
-    /** For a client that is held to every promise. */
+    /** Creates the result of a client that supports every guarantee. */
     public ClientResult(
             String name,
             List<String> settings,
@@ -40,7 +40,7 @@ public record ClientResult(
         this(name, settings, verdict, findings, figures, throughput, Map.of());
     }
 
-    /** All broken promises. */
+    /** The total number of violations. */
     public long violations() {
         return findings.stream()
                 .mapToLong(finding -> finding.violations().size())

@@ -3,16 +3,16 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.internal.copy.CopyExecution;
 
 /**
- * A drill of {@code sync}. A writer keeps writing to a source, while a copier in its own process is killed repeatedly and both sides
- * suffer faults. The seed decides how far each side is from the copier. At the end the drill orders a cut-over, and independent judges
- * compare source and target.
+ * A drill (fault-injection test) of {@code sync}, which copies one Redis deployment to another. A writer keeps writing to the source, while
+ * the copier process is killed repeatedly and faults are injected into both sides. The seed determines the network latency between the
+ * copier and each side. At the end the drill requests a cut-over, and independent checks compare source and target.
  *
  * <pre>{@code
  * CopyResult result = new CopyDrill(CopyDrillSettings.random(7)).run();
  * CopyReport.write(result, Path.of("report.html"));
  * }</pre>
  *
- * <p>Each run starts servers of its own on 127.0.0.1 and leaves nothing behind. Not thread-safe.
+ * <p>Each run starts its own servers on 127.0.0.1 and leaves nothing behind. Not thread-safe.
  */
 public final class CopyDrill {
 

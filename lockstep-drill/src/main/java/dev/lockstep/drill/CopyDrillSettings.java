@@ -1,8 +1,8 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.copy.CopyFaultFit;
-import dev.lockstep.drill.internal.report.Ids;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.copy.CopyFaultRequirements;
+import dev.lockstep.drill.internal.report.EnumIds;
+import dev.lockstep.drill.internal.report.Formats;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -12,18 +12,19 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Everything a drill of copies depends on: the same settings make the same schedule and the same writes.
+ * The settings of a copy drill, the fault-injection test of {@code sync}. Equal settings produce the same fault schedule and the same
+ * writes.
  *
- * @param source the kind of the source; null to let the seed decide
- * @param target the kind of the target; null to let the seed decide
- * @param seed of the schedule and the writes
- * @param duration about how long the faults go on, with one fault every ten seconds; 10 s to 1 h
+ * @param source the topology of the source; null to let the seed decide
+ * @param target the topology of the target; null to let the seed decide
+ * @param seed the random seed of the schedule and the writes
+ * @param duration roughly how long faults are injected, with one fault every ten seconds; 10 s to 1 h
  * @param faults the faults to draw from
  * @param rate writes per second to the source, 10 to 20,000
- * @param keys how many the source holds before the copy begins, 1,000 to 10,000,000
+ * @param keys the number of keys in the source before the copy begins, 1,000 to 10,000,000
  * @param serverBin the redis-server or valkey-server to run; null for the bundled one
- * @param changes how a source that refuses PSYNC tells which keys change; null for a source that allows PSYNC
- * @param members how many processes share the copy, 1 to 8
+ * @param changes how a source that refuses PSYNC reports changed keys; null for a source that allows PSYNC
+ * @param members the number of processes that share the copy, 1 to 8
  */
 public record CopyDrillSettings(
         @Nullable Kind source,
@@ -37,10 +38,10 @@ public record CopyDrillSettings(
         @Nullable Changes changes,
         int members) {
 
-    private static final Duration USUAL_DURATION = Duration.ofSeconds(40);
-    private static final int USUAL_RATE = 500;
-    private static final int KEYWISE_RATE = 2_000;
-    private static final int USUAL_KEYS = 20_000;
+    private static final Duration DEFAULT_DURATION = Duration.ofSeconds(40);
+    private static final int DEFAULT_RATE = 500;
+    private static final int DEFAULT_RATE_WITHOUT_PSYNC = 2_000;
+    private static final int DEFAULT_KEYS = 20_000;
 
     /**
      * A kind of deployment that is copied from or to.
@@ -57,7 +58,7 @@ public record CopyDrillSettings(
 
         /** Its name in lower case. */
         public String id() {
-            return Ids.of(this);
+            return EnumIds.of(this);
         }
 
         /**
@@ -66,13 +67,13 @@ public record CopyDrillSettings(
          * @throws IllegalArgumentException if there is no such kind
          */
         public static Kind parse(String id) {
-            return Ids.parse(
+            return EnumIds.parse(
                     id, List.of(values()), "source and target are standalone, sentinel or cluster; got '" + id + "'");
         }
     }
 
     /**
-     * How a source that refuses PSYNC tells which keys change.
+     * How a source that refuses PSYNC reports changed keys.
      *
      * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
      */
@@ -81,12 +82,12 @@ public record CopyDrillSettings(
         TRACKING,
         /** By keyspace events only. */
         EVENTS,
-        /** Not at all, so the copier reads all keys in rounds. */
+        /** Not at all, so the copier scans all keys repeatedly. */
         NONE;
 
         /** Its name in lower case. */
         public String id() {
-            return Ids.of(this);
+            return EnumIds.of(this);
         }
 
         /**
@@ -95,7 +96,7 @@ public record CopyDrillSettings(
          * @throws IllegalArgumentException if there is no such way
          */
         public static Changes parse(String id) {
-            return Ids.parse(
+            return EnumIds.parse(
                     id,
                     List.of(values()),
                     "a source without PSYNC tells changes by tracking, events or none; got '" + id + "'");
@@ -133,83 +134,84 @@ public record CopyDrillSettings(
         DrillSettings.require(members >= 1 && members <= 8, "members must be 1 to 8; got " + members);
         DrillSettings.require(
                 members == 1
-                        || (changes == null && source == null && target == null && faults.equals(CopyFault.usual())),
+                        || (changes == null && source == null && target == null && faults.equals(CopyFault.defaults())),
                 "members copy a cluster by PSYNC, and the seed decides the target and the faults; leave them out");
         DrillSettings.require(
-                changes == null || (source == null && target == null && faults.equals(CopyFault.usual())),
+                changes == null || (source == null && target == null && faults.equals(CopyFault.defaults())),
                 "without PSYNC the seed decides the source, the target and the faults; leave them out");
         DrillSettings.require(
                 CopyFault.all().containsAll(faults),
-                "a drill draws only from " + Ids.list(CopyFault.all()) + "; got " + Ids.list(faults));
+                "a drill draws only from " + EnumIds.list(CopyFault.all()) + "; got " + EnumIds.list(faults));
         DrillSettings.require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
         DrillSettings.require(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
-                "the duration of a drill of copies must be 10 s to 1 h; got " + Words.duration(duration));
+                "the duration of a drill of copies must be 10 s to 1 h; got " + Formats.duration(duration));
         DrillSettings.require(rate >= 10 && rate <= 20_000, "the rate must be 10 to 20000 writes/s; got " + rate);
         DrillSettings.require(keys >= 1_000 && keys <= 10_000_000, "keys must be 1000 to 10000000; got " + keys);
         for (CopyFault fault : faults) {
             DrillSettings.require(
-                    fits(fault, source, target),
-                    fault.id() + " cannot be applied to a copy from " + text(source) + " to " + text(target));
+                    isApplicable(fault, source, target),
+                    fault.id() + " cannot be applied to a copy from " + describe(source) + " to " + describe(target));
         }
         faults = EnumSet.copyOf(faults);
     }
 
-    private static boolean fits(CopyFault fault, @Nullable Kind source, @Nullable Kind target) {
+    private static boolean isApplicable(CopyFault fault, @Nullable Kind source, @Nullable Kind target) {
         return Arrays.stream(Kind.values())
                 .filter(from -> source == null || source == from)
                 .anyMatch(from -> Arrays.stream(Kind.values())
                         .filter(to -> target == null || target == to)
-                        .anyMatch(to -> CopyFaultFit.fits(fault, from, to)));
+                        .anyMatch(to -> CopyFaultRequirements.isApplicable(fault, from, to)));
     }
 
-    private static String text(@Nullable Kind kind) {
+    private static String describe(@Nullable Kind kind) {
         return kind == null ? "anything" : kind.id();
     }
 
-    /** 40 s of the usual faults between kinds of deployments that the seed decides. */
+    /** Returns settings for 40 s of the default faults, with topologies chosen by the seed. */
     public static CopyDrillSettings random(long seed) {
-        return new CopyDrillSettings(null, null, seed, USUAL_DURATION, CopyFault.usual(), USUAL_RATE, USUAL_KEYS, null);
+        return new CopyDrillSettings(
+                null, null, seed, DEFAULT_DURATION, CopyFault.defaults(), DEFAULT_RATE, DEFAULT_KEYS, null);
     }
 
-    /** The same with another seed. */
+    /** Returns these settings with another seed. */
     public CopyDrillSettings withSeed(long other) {
         return new CopyDrillSettings(source, target, other, duration, faults, rate, keys, serverBin, changes, members);
     }
 
     /**
-     * The same between these kinds of deployments; null lets the seed decide. If all or the usual faults were chosen, only those that
-     * apply to these kinds remain.
+     * Returns these settings with the given topologies; null lets the seed decide. If all or the default faults were chosen, only those
+     * that apply to these topologies remain.
      */
     public CopyDrillSettings between(@Nullable Kind from, @Nullable Kind to) {
-        Set<CopyFault> possible = EnumSet.copyOf(faults);
-        if (faults.containsAll(CopyFault.usual())) {
-            possible.removeIf(fault -> !fits(fault, from, to));
+        Set<CopyFault> applicable = EnumSet.copyOf(faults);
+        if (faults.containsAll(CopyFault.defaults())) {
+            applicable.removeIf(fault -> !isApplicable(fault, from, to));
         }
-        return new CopyDrillSettings(from, to, seed, duration, possible, rate, keys, serverBin, changes, members);
+        return new CopyDrillSettings(from, to, seed, duration, applicable, rate, keys, serverBin, changes, members);
     }
 
-    /** The same for a longer or shorter time. */
+    /** Returns these settings with another duration. */
     public CopyDrillSettings withDuration(Duration other) {
         return new CopyDrillSettings(source, target, seed, other, faults, rate, keys, serverBin, changes, members);
     }
 
-    /** The same with other faults to draw from. */
+    /** Returns these settings with other faults to draw from. */
     public CopyDrillSettings withFaults(Set<CopyFault> others) {
         return new CopyDrillSettings(source, target, seed, duration, others, rate, keys, serverBin, changes, members);
     }
 
-    /** The same with more or less to write per second. */
+    /** Returns these settings with another number of writes per second. */
     public CopyDrillSettings withRate(int other) {
         return new CopyDrillSettings(source, target, seed, duration, faults, other, keys, serverBin, changes, members);
     }
 
-    /** The same with more or fewer keys at the beginning. */
+    /** Returns these settings with another number of initial keys. */
     public CopyDrillSettings withKeys(int other) {
         return new CopyDrillSettings(source, target, seed, duration, faults, rate, other, serverBin, changes, members);
     }
 
-    /** The same on other servers; null for the bundled ones. */
+    /** Returns these settings with another server binary; null for the bundled one. */
     public CopyDrillSettings withServerBin(@Nullable Path other) {
         return new CopyDrillSettings(source, target, seed, duration, faults, rate, keys, other, changes, members);
     }
@@ -220,9 +222,18 @@ public record CopyDrillSettings(
      *
      * @throws IllegalArgumentException if faults or kinds of deployments were chosen
      */
-    public CopyDrillSettings withoutPsync(Changes how) {
+    public CopyDrillSettings withoutPsync(Changes changeDetection) {
         return new CopyDrillSettings(
-                source, target, seed, duration, faults, KEYWISE_RATE, keys, serverBin, how, members);
+                source,
+                target,
+                seed,
+                duration,
+                faults,
+                DEFAULT_RATE_WITHOUT_PSYNC,
+                keys,
+                serverBin,
+                changeDetection,
+                members);
     }
 
     /**
@@ -235,10 +246,10 @@ public record CopyDrillSettings(
         return new CopyDrillSettings(source, target, seed, duration, faults, rate, keys, serverBin, changes, count);
     }
 
-    private Set<CopyFault> usualFaults() {
-        Set<CopyFault> usual = CopyFault.usual();
-        usual.removeIf(fault -> !fits(fault, source, target));
-        return usual;
+    private Set<CopyFault> defaultFaults() {
+        Set<CopyFault> defaults = CopyFault.defaults();
+        defaults.removeIf(fault -> !isApplicable(fault, source, target));
+        return defaults;
     }
 
     /** The command line that runs the same drill again. */
@@ -251,9 +262,9 @@ public record CopyDrillSettings(
                 .option("--target", target)
                 .option("--seed", seed)
                 .option("--duration", duration)
-                .option("--faults", Ids.list(faults), Ids.list(usualFaults()))
-                .option("--rate", rate, changes == null ? USUAL_RATE : KEYWISE_RATE)
-                .option("--keys", keys, USUAL_KEYS)
+                .option("--faults", EnumIds.list(faults), EnumIds.list(defaultFaults()))
+                .option("--rate", rate, changes == null ? DEFAULT_RATE : DEFAULT_RATE_WITHOUT_PSYNC)
+                .option("--keys", keys, DEFAULT_KEYS)
                 .option("--server-bin", serverBin)
                 .toString();
     }

@@ -1,11 +1,13 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.EnumIds;
 import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * A kind of fault in a copy drill. Its id is its name in lower case with dashes, such as {@code kill-copier}.
+ * A kind of fault in a copy drill, the fault-injection test of {@code sync}. Its id is its name in lower case with dashes, such as
+ * {@code kill-copier}. The <em>copier</em> is the process that copies, and its <em>spool</em> is its on-disk buffer. A <em>member</em> is
+ * one of several copiers that share a copy.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
@@ -28,38 +30,38 @@ public enum CopyFault {
     BREAK_FEED("a connection cut by which the copier learns of changes"),
     FLUSH_SOURCE("a database of the source flushed"),
     SWAP_SOURCE("two databases of the source swapped"),
-    /** Only in a drill of members, as are the next three. */
+    /** Only in a drill with several members, as are the next three. */
     KILL_MEMBER("a member killed with SIGKILL, and started again with its spool"),
     REPLACE_MEMBER("a member killed with SIGKILL, and started again with an empty spool"),
     FREEZE_MEMBER("a member frozen, then thawed"),
     SUPERSEDE_MEMBER("a member frozen beyond its lease, and thawed after its successor has begun");
 
-    private static final String ALL = "all";
-    private static final String USUAL = "usual";
+    private static final String ALL_ID = "all";
+    private static final String DEFAULTS_ID = "usual";
 
-    private final String what;
+    private final String description;
 
-    CopyFault(String what) {
-        this.what = what;
+    CopyFault(String description) {
+        this.description = description;
     }
 
-    /** The name by which {@link #parse} knows it. */
+    /** The name that {@link #parse} accepts. */
     public String id() {
-        return Ids.of(this);
+        return EnumIds.of(this);
     }
 
     /** What happens, in a few words. */
     public String what() {
-        return what;
+        return description;
     }
 
-    /** The faults that a drill can draw from. A drill without PSYNC, or of members, has a fixed set instead. */
+    /** The faults that a drill can draw from. A drill without PSYNC, or with several members, has a fixed set instead. */
     static Set<CopyFault> all() {
         return EnumSet.complementOf(EnumSet.range(BREAK_FEED, SUPERSEDE_MEMBER));
     }
 
     /** The default faults. Never add to them: that would change the schedule of every seed. */
-    static Set<CopyFault> usual() {
+    static Set<CopyFault> defaults() {
         return EnumSet.of(
                 KILL_COPIER,
                 CUT_COPIER,
@@ -80,20 +82,21 @@ public enum CopyFault {
      * @throws IllegalArgumentException if a name is unknown; the message lists the known ones
      */
     public static Set<CopyFault> parse(String list) {
-        if (list.strip().equals(ALL)) {
+        if (list.strip().equals(ALL_ID)) {
             return all();
         }
         Set<CopyFault> faults = EnumSet.noneOf(CopyFault.class);
         for (String id : list.split(",", -1)) {
-            faults.addAll(id.strip().equals(USUAL) ? usual() : Set.of(one(id.strip())));
+            faults.addAll(id.strip().equals(DEFAULTS_ID) ? defaults() : Set.of(parseOne(id.strip())));
         }
         return faults;
     }
 
-    private static CopyFault one(String id) {
-        return Ids.parse(
+    private static CopyFault parseOne(String id) {
+        return EnumIds.parse(
                 id,
                 all(),
-                "Unknown fault '" + id + "' of a copy. Known are: " + ALL + ", " + USUAL + ", " + Ids.list(all()));
+                "Unknown fault '" + id + "' of a copy. Known are: " + ALL_ID + ", " + DEFAULTS_ID + ", "
+                        + EnumIds.list(all()));
     }
 }

@@ -1,27 +1,29 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.internal.report.CopyPicture;
-import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.EnumIds;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.drill.internal.report.Markup;
 import dev.lockstep.drill.internal.report.ReportPage;
-import dev.lockstep.drill.internal.report.Words;
 import dev.lockstep.sync.SyncProgress;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** The report of one drill of copies: a single HTML file that needs no network, readable in light and dark. */
+/**
+ * Renders the result of a copy drill (the fault-injection test of {@code sync}) as a self-contained HTML page with light and dark themes.
+ */
 public final class CopyReport {
 
-    private static final String MEANING =
+    private static final String VERDICT_EXPLANATION =
             "VALID: the copy became live, the cut-over succeeded, and every judge then found the target equal to the "
                     + "source. INVALID: one of these failed, or the copy gave up; evidence below. UNKNOWN: a fault could not be "
                     + "done, or a judge could not judge. The judges know nothing of each other: lockstep verify; a "
                     + "comparison of its own, type by type; and the writer, who knows what was acknowledged, where "
                     + "the source itself cannot have lost any of it.";
 
-    private static final String REPEAT =
+    private static final String REPRODUCIBILITY_NOTE =
             "The seed decides the distances, the schedule of faults and every write. Servers and processes keep their "
                     + "own time, so two runs differ.";
 
@@ -31,15 +33,15 @@ public final class CopyReport {
     public static String html(CopyResult result) {
         String lead =
                 result.verdict().reasons().stream().map(reason -> reason + ".").collect(Collectors.joining(" "));
-        ReportPage page = new ReportPage(result.verdict(), result.headline(), lead, about(result));
+        ReportPage page = new ReportPage(result.verdict(), result.headline(), lead, describeSetup(result));
         addTiles(page, result);
-        page.picture(CopyPicture.of(result), faults(result));
+        page.setPicture(CopyPicture.render(result), faultRows(result));
         addLegend(page);
-        page.results(table(result), MEANING);
+        page.setResults(findingRows(result), VERDICT_EXPLANATION);
         addEvidence(page, result);
-        page.repeat(result.settings().command(), REPEAT);
+        page.setRepeatCommand(result.settings().command(), REPRODUCIBILITY_NOTE);
         addSettings(page, result);
-        return page.html(2);
+        return page.render(2);
     }
 
     /**
@@ -51,99 +53,103 @@ public final class CopyReport {
         ReportPage.write(html(result), file);
     }
 
-    private static String about(CopyResult result) {
+    private static String describeSetup(CopyResult result) {
         return result.source().id() + " to " + result.target().id() + " · seed "
-                + result.settings().seed() + " · " + Words.seconds(result.lengthNanos()) + " of writes, up to "
-                + Words.number(result.settings().rate()) + " per second · "
-                + Words.number(result.settings().keys())
+                + result.settings().seed() + " · " + Formats.seconds(result.lengthNanos()) + " of writes, up to "
+                + Formats.number(result.settings().rate()) + " per second · "
+                + Formats.number(result.settings().keys())
                 + " keys at the beginning · "
                 + (result.settings().members() > 1 ? result.faultCounts() + " · each member" : "the copier")
                 + " is a process of its own, "
-                + CopyResult.inWords(result.distances());
+                + CopyResult.describe(result.distances());
     }
 
     private static void addTiles(ReportPage page, CopyResult result) {
         CopyResult.Figures figures = result.figures();
 
-        tile(page, "Keys", "at the end", figures.keys(), "wrong", result.wrong());
-        tile(page, "Writes", "acknowledged", figures.writes(), "nobody knows", figures.unknown());
-        tile(page, "Copiers killed", "in all", result.kills().size(), "in the full copy", result.killsInFullCopy());
-        String caughtUp = figures.caughtUpMillis() < 0 ? "never" : figures.caughtUpMillis() + " ms";
+        addTile(page, "Keys", "at the end", figures.keys(), "wrong", result.violationCount());
+        addTile(page, "Writes", "acknowledged", figures.writes(), "nobody knows", figures.unknown());
+        addTile(page, "Copiers killed", "in all", result.kills().size(), "in the full copy", result.killsInFullCopy());
+        String catchUpText = figures.caughtUpMillis() < 0 ? "never" : figures.caughtUpMillis() + " ms";
         CopyResult.CutOver cutOver = result.cutOver();
-        String down = cutOver == null || !cutOver.done()
+        String downtimeText = cutOver == null || !cutOver.done()
                 ? "not done"
-                : Words.millis(cutOver.down().toNanos());
-        page.tile(
+                : Formats.millis(cutOver.down().toNanos());
+        page.addTile(
                 "After the faults",
                 List.of("in step", "full copies", "down for the cut-over"),
-                List.of(caughtUp, Words.number(figures.fullCopies()), down));
+                List.of(catchUpText, Formats.number(figures.fullCopies()), downtimeText));
     }
 
-    private static void tile(ReportPage page, String title, String first, long one, String second, long other) {
-        page.tile(title, List.of(first, second), List.of(Words.number(one), Words.number(other)));
+    private static void addTile(
+            ReportPage page, String title, String firstLabel, long firstValue, String secondLabel, long secondValue) {
+        page.addTile(
+                title,
+                List.of(firstLabel, secondLabel),
+                List.of(Formats.number(firstValue), Formats.number(secondValue)));
     }
 
     private static void addLegend(ReportPage page) {
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
-            page.colour(CopyPicture.fill(phase), Ids.of(phase).replace('-', ' '));
+            page.addLegendEntry(CopyPicture.fill(phase), EnumIds.of(phase).replace('-', ' '));
         }
-        page.colour("var(--bad)", "not in the target yet");
-        page.colour("var(--write)", "writes to the source");
-        page.colour("var(--fault)", "line: a copier killed");
-        page.colour("var(--fault-fill)", "fault");
-        page.colour("var(--settle-fill)", "healed, not yet whole");
+        page.addLegendEntry("var(--bad)", "not in the target yet");
+        page.addLegendEntry("var(--write)", "writes to the source");
+        page.addLegendEntry("var(--fault)", "line: a copier killed");
+        page.addLegendEntry("var(--fault-fill)", "fault");
+        page.addLegendEntry("var(--settle-fill)", "healed, not yet whole");
     }
 
-    private static String table(CopyResult result) {
+    private static String findingRows(CopyResult result) {
         Markup rows = new Markup();
         rows.add("<tr><th></th><th>wrong</th><th>judged</th></tr>");
-        for (CopyResult.Judged one : result.findings()) {
+        for (CopyResult.Judged finding : result.findings()) {
             rows.add(
                     "<tr><td>%s</td><td class=\"%s\">%s</td><td>%s</td></tr>",
-                    one.label(),
-                    one.found() > 0 ? "bad" : "zero",
-                    Words.number(one.found()),
-                    Words.number(one.judged()));
+                    finding.label(),
+                    finding.found() > 0 ? "bad" : "zero",
+                    Formats.number(finding.found()),
+                    Formats.number(finding.judged()));
         }
         return rows.toString();
     }
 
     private static void addEvidence(ReportPage page, CopyResult result) {
-        for (CopyResult.Judged one : result.findings()) {
-            if (one.found() > 0) {
-                page.evidence(one.label(), Words.number(one.found()), one.evidence());
+        for (CopyResult.Judged finding : result.findings()) {
+            if (finding.found() > 0) {
+                page.addEvidence(finding.label(), Formats.number(finding.found()), finding.evidence());
             }
         }
         if (result.verdict().kind() == Verdict.Kind.UNKNOWN) {
-            page.evidence("Not known", "", result.verdict().reasons());
+            page.addEvidence("Not known", "", result.verdict().reasons());
         }
         CopyResult.CutOver cutOver = result.cutOver();
         if (cutOver != null) {
-            page.foldedEvidence("Steps of the cut-over", CopyResult.inWords(cutOver), cutOver.steps());
+            page.addCollapsedEvidence("Steps of the cut-over", CopyResult.describe(cutOver), cutOver.steps());
         }
         if (!result.restarts().isEmpty()) {
-            page.evidence(
+            page.addEvidence(
                     "Copiers that could not begin, and were started again",
-                    Words.number(result.restarts().size()),
+                    Formats.number(result.restarts().size()),
                     result.restarts().stream().distinct().toList());
         }
     }
 
-    private static String faults(CopyResult result) {
+    private static String faultRows(CopyResult result) {
         Markup rows = new Markup();
         rows.add("<tr><th></th><th>fault</th><th>copy</th><th>began</th><th>healed</th><th>whole again</th></tr>");
         for (int i = 0; i < result.struck().size(); i++) {
-            CopyResult.Struck one = result.struck().get(i);
+            CopyResult.Struck injected = result.struck().get(i);
             rows.add(
                     "<tr><td><span class=\"n\">%d</span></td><td>%s<small>%s</small></td><td>%s</td><td>%s</td><td>%s</td>"
                             + "<td>%s</td></tr>",
                     i + 1,
-                    one.victim(),
-                    one.fault().id(),
-                    Ids.of(one.phase()),
-                    Words.at(one.fromNanos()),
-                    Words.at(one.healedNanos()),
-                    Words.at(one.wholeNanos()));
+                    injected.victim(),
+                    injected.fault().id(),
+                    EnumIds.of(injected.phase()),
+                    Formats.timestamp(injected.fromNanos()),
+                    Formats.timestamp(injected.healedNanos()),
+                    Formats.timestamp(injected.wholeNanos()));
         }
         return rows.toString();
     }
@@ -154,7 +160,7 @@ public final class CopyReport {
                     .filter(line -> line.startsWith(side))
                     .map(line -> line.substring(side.length() + 2))
                     .toList();
-            page.settings(side, lines);
+            page.addSettings(side, lines);
         }
     }
 }

@@ -1,8 +1,8 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.internal.copy.WriteRate;
-import dev.lockstep.drill.internal.report.Ids;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.EnumIds;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.sync.SyncProgress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,18 +15,19 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What happened in one drill of copies, as data. {@link CopyReport} shows it.
+ * The result of one copy drill, the fault-injection test of {@code sync}. {@link CopyReport} renders it. A <em>copier</em> is a process
+ * that copies, and a <em>judge</em> is one of the independent checks of the copy.
  *
- * @param source what was copied from
- * @param target what was copied to
- * @param lengthNanos from the first copier's start until the writer pauses, after the last fault
- * @param servers the servers and their settings that are not defaults, one line each
- * @param struck the injected faults, in their order
- * @param kills every copier that was killed, in their order
- * @param restarts the last output of each copier that ended before it began to copy, for example during a failover
+ * @param source the topology of the source
+ * @param target the topology of the target
+ * @param lengthNanos the time from the first copier's start until the writer pauses, after the last fault
+ * @param servers the servers and their non-default settings, one line each
+ * @param struck the injected faults, in time order
+ * @param kills the copiers that were killed, in time order
+ * @param restarts the last output of each copier that exited before it began to copy, for example during a failover
  * @param samples the progress of the copy over time
- * @param findings of each judge
- * @param cutOver with which the drill ended; null if none was ordered
+ * @param findings the result of each judge
+ * @param cutOver the cut-over that ended the drill; null if none was requested
  */
 public record CopyResult(
         CopyDrillSettings settings,
@@ -44,20 +45,20 @@ public record CopyResult(
         Distances distances,
         @Nullable CutOver cutOver) {
 
-    private static final Set<CopyFault> KILLS =
+    private static final Set<CopyFault> COPIER_KILL_FAULTS =
             Set.of(CopyFault.KILL_COPIER, CopyFault.KILL_MEMBER, CopyFault.REPLACE_MEMBER);
 
-    /** The round trips between the copier and the servers of each side. */
+    /** The round-trip times between the copier and the servers of each side. */
     public record Distances(Duration source, Duration target) {}
 
     /**
-     * The cut-over by order, while the application went on writing.
+     * The final switch from source to target, requested while the application was still writing.
      *
-     * @param done whether the order reported success
-     * @param sourcePauses whether the source allowed CLIENT PAUSE; if not, the drill stopped its writer when it was told to
-     * @param took from the order until its result
-     * @param down for how much of that time the application could not write; zero if the cut-over is not done
-     * @param steps the progress that the order showed
+     * @param done whether the cut-over reported success
+     * @param sourcePauses whether the source allowed CLIENT PAUSE; if not, the drill stopped its writer when prompted
+     * @param took the time from the request until its result
+     * @param down the part of that time in which the application could not write; zero if the cut-over failed
+     * @param steps the progress messages of the cut-over
      */
     public record CutOver(boolean done, boolean sourcePauses, Duration took, Duration down, List<String> steps) {
         public CutOver {
@@ -66,11 +67,11 @@ public record CopyResult(
     }
 
     /**
-     * One fault as it happened. Times are nanoseconds since the first copier was started.
+     * One injected fault. Times are nanoseconds since the first copier was started.
      *
-     * @param victim what the fault struck
-     * @param phase of the copy at that time
-     * @param healedNanos when it was healed
+     * @param victim a description of the fault's target
+     * @param phase the phase of the copy at that time
+     * @param healedNanos when the fault was healed
      * @param wholeNanos when both deployments had recovered
      */
     public record Struck(
@@ -88,27 +89,28 @@ public record CopyResult(
      */
     public record Kill(long atNanos, SyncProgress.Phase phase) {}
 
-    /** How far the copy was at a moment. */
+    /** The progress of the copy at one point in time. */
     public record Sample(long atNanos, SyncProgress.Phase phase, long lagBytes, long lagMillis, long writes) {}
 
     /**
-     * What was counted.
+     * The drill's statistics.
      *
-     * @param writes how many the source acknowledged
-     * @param unknown how many writes have an unknown outcome
-     * @param refused how many the source refused, such as a RENAME of what is not there
-     * @param keys how many the source held at the end
-     * @param caughtUpMillis how long it took after the writer had paused until the copy was in sync; -1 if it never was
-     * @param fullCopies how many full copies were begun or resumed
+     * @param writes writes that the source acknowledged
+     * @param unknown writes with an unknown outcome
+     * @param refused writes that the source refused, such as a RENAME of a missing key
+     * @param keys the number of keys in the source at the end
+     * @param caughtUpMillis the time from the writer's pause until the copy was in sync; -1 if it never was
+     * @param fullCopies full copies that were begun or resumed
      */
     public record Figures(long writes, long unknown, long refused, long keys, long caughtUpMillis, long fullCopies) {}
 
     /**
-     * What one judge found.
+     * The result of one check.
      *
-     * @param judged how many items the judge could check
-     * @param found how many of them are wrong
-     * @param evidence some of the wrong items, in words
+     * @param judge the name of the check
+     * @param judged the number of items checked
+     * @param found the number of wrong items
+     * @param evidence descriptions of some of the wrong items
      */
     public record Judged(String judge, long judged, long found, List<String> evidence) {
         public Judged {
@@ -130,7 +132,7 @@ public record CopyResult(
         findings = List.copyOf(findings);
     }
 
-    /** The result of a drill without distances and without a cut-over. */
+    /** Creates the result of a drill without added latency and without a cut-over. */
     public CopyResult(
             CopyDrillSettings settings,
             CopyDrillSettings.Kind source,
@@ -168,8 +170,8 @@ public record CopyResult(
                 .count();
     }
 
-    /** What all judges found together. */
-    long wrong() {
+    /** The number of wrong items, summed over all checks. */
+    long violationCount() {
         return findings.stream().mapToLong(Judged::found).sum();
     }
 
@@ -179,41 +181,45 @@ public record CopyResult(
         String rate = "";
         if (settings.changes() != null) {
             route += " without PSYNC (" + settings.changes().id() + ")";
-            rate = " (" + Words.number(WriteRate.perSecond(samples, lengthNanos)) + " per second)";
+            rate = " (" + Formats.number(WriteRate.perSecond(samples, lengthNanos)) + " per second)";
         }
         if (settings.members() > 1) {
             route += " by " + settings.members() + " members";
         }
-        String faults = Words.number(figures.writes()) + " writes" + rate + ", " + struck.size() + " faults, "
+        String summary = Formats.number(figures.writes()) + " writes" + rate + ", " + struck.size() + " faults, "
                 + kills.size() + " copiers killed, " + killsInFullCopy() + " of them in the full copy";
         return switch (verdict.kind()) {
             case VALID ->
-                "The copy from " + route + " is equal: " + Words.number(figures.keys()) + " keys after " + faults + ".";
-            case INVALID -> "The copy from " + route + " is wrong after " + faults + ": " + first() + ".";
-            case UNKNOWN -> "The drill did not see enough of the copy from " + route + " to say: " + first() + ".";
+                "The copy from " + route + " is equal: " + Formats.number(figures.keys()) + " keys after " + summary
+                        + ".";
+            case INVALID -> "The copy from " + route + " is wrong after " + summary + ": " + firstReason() + ".";
+            case UNKNOWN ->
+                "The drill did not see enough of the copy from " + route + " to say: " + firstReason() + ".";
         };
     }
 
-    private String first() {
+    private String firstReason() {
         return verdict.reasons().isEmpty() ? "" : verdict.reasons().get(0).replaceAll("\\s+", " ");
     }
 
-    /** Every fault with the phase in which it struck, such as {@code kill-source@live}, with commas between them. */
+    /** A comma-separated list of the faults, each with the phase in which it was injected, such as {@code kill-source@live}. */
     public String faultsInShort() {
-        List<String> all = new ArrayList<>();
-        struck.forEach(one -> all.add(one.fault().id() + "@" + Ids.of(one.phase())));
-        long beside = kills.size()
-                - struck.stream().filter(one -> KILLS.contains(one.fault())).count();
-        if (beside > 0) {
-            all.add(beside + "*kill-copier@meanwhile");
+        List<String> entries = new ArrayList<>();
+        struck.forEach(injected -> entries.add(injected.fault().id() + "@" + EnumIds.of(injected.phase())));
+        long killsDuringOtherFaults = kills.size()
+                - struck.stream()
+                        .filter(injected -> COPIER_KILL_FAULTS.contains(injected.fault()))
+                        .count();
+        if (killsDuringOtherFaults > 0) {
+            entries.add(killsDuringOtherFaults + "*kill-copier@meanwhile");
         }
-        return String.join(",", all);
+        return String.join(",", entries);
     }
 
     /** How often each kind of fault happened, such as {@code 2 kill-source, 1 kill-target}. */
     String faultCounts() {
         Map<CopyFault, Integer> counts = new EnumMap<>(CopyFault.class);
-        struck.forEach(one -> counts.merge(one.fault(), 1, Integer::sum));
+        struck.forEach(injected -> counts.merge(injected.fault(), 1, Integer::sum));
         return counts.entrySet().stream()
                 .map(count -> count.getValue() + " " + count.getKey().id())
                 .collect(Collectors.joining(", "));
@@ -225,14 +231,14 @@ public record CopyResult(
         if (settings.changes() != null && !servers.isEmpty()) {
             text.append("  ").append(servers.get(0)).append('\n');
         }
-        text.append("  the copier was ").append(inWords(distances)).append('\n');
-        struck.forEach(one -> text.append(String.format(
+        text.append("  the copier was ").append(describe(distances)).append('\n');
+        struck.forEach(injected -> text.append(String.format(
                 Locale.ROOT,
                 "  %7.1f s  %s: %s, while %s%n",
-                one.fromNanos() / 1e9,
-                one.fault().id(),
-                one.victim(),
-                Ids.of(one.phase()))));
+                injected.fromNanos() / 1e9,
+                injected.fault().id(),
+                injected.victim(),
+                EnumIds.of(injected.phase()))));
         if (settings.members() > 1) {
             text.append("  in all: ")
                     .append(faultCounts())
@@ -240,35 +246,35 @@ public record CopyResult(
                     .append(figures.fullCopies())
                     .append(" full copies of a member\n");
         }
-        findings.forEach(one -> {
-            text.append("  ").append(one.label()).append(": ");
-            text.append(Words.number(one.found())).append(" of ").append(Words.number(one.judged()));
-            text.append(one.found() == 0 ? "\n" : " wrong\n");
-            one.evidence().forEach(line -> text.append("    ").append(line).append('\n'));
+        findings.forEach(finding -> {
+            text.append("  ").append(finding.label()).append(": ");
+            text.append(Formats.number(finding.found())).append(" of ").append(Formats.number(finding.judged()));
+            text.append(finding.found() == 0 ? "\n" : " wrong\n");
+            finding.evidence().forEach(line -> text.append("    ").append(line).append('\n'));
         });
         verdict.reasons().forEach(reason -> text.append("  ").append(reason).append('\n'));
         if (figures.caughtUpMillis() >= 0) {
             text.append("  in step ")
-                    .append(Words.duration(Duration.ofMillis(figures.caughtUpMillis())))
+                    .append(Formats.duration(Duration.ofMillis(figures.caughtUpMillis())))
                     .append(" after the writer had paused\n");
         }
         if (cutOver != null) {
-            text.append("  ").append(inWords(cutOver)).append('\n');
+            text.append("  ").append(describe(cutOver)).append('\n');
         }
         return text.toString();
     }
 
-    static String inWords(Distances distances) {
+    static String describe(Distances distances) {
         return distances.source().toMillis() + " ms from the source and "
                 + distances.target().toMillis() + " ms from the target";
     }
 
-    static String inWords(CutOver cutOver) {
-        String took = Words.millis(cutOver.took().toNanos());
+    static String describe(CutOver cutOver) {
+        String took = Formats.millis(cutOver.took().toNanos());
         return "the cut-over by order, " + (cutOver.sourcePauses() ? "with" : "without") + " CLIENT PAUSE, "
                 + (cutOver.done()
                         ? "took " + took + "; the application could not write for "
-                                + Words.millis(cutOver.down().toNanos())
+                                + Formats.millis(cutOver.down().toNanos())
                         : "failed after " + took);
     }
 }

@@ -3,16 +3,16 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.internal.database.DatabaseExecution;
 
 /**
- * A drill of caches beside a database, in which the database, the Redis servers and the application's processes fail. Four caches run
- * at once: two of Lockstep's and two controls. Judges find where a cache and the database disagreed, and whether writers came back
- * after the faults. How soon they did is only measured.
+ * A drill (fault-injection test) of database caches, in which the database, the Redis servers and the application's processes fail. Four
+ * caches run at once: two of Lockstep's, and two conventional ones for comparison. The drill checks whether each cache stayed consistent
+ * with the database, and whether writers recovered after the faults. The recovery time is only measured.
  *
  * <pre>{@code
  * DatabaseResult result = new DatabaseDrill(DatabaseDrillSettings.random(DrillSettings.Topology.SENTINEL, 7)).run();
  * DatabaseReport.write(result, Path.of("report.html"));
  * }</pre>
  *
- * <p>Each run starts servers of its own on 127.0.0.1 and two JVMs with this one's class path, and leaves nothing behind. Not thread-safe.
+ * <p>Each run starts its own servers on 127.0.0.1 and two JVMs with this one's class path, and leaves nothing behind. Not thread-safe.
  */
 public final class DatabaseDrill {
 

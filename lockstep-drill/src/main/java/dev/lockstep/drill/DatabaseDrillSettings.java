@@ -3,8 +3,8 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.DrillSettings.Topology;
 import dev.lockstep.drill.internal.faults.FaultTable;
 import dev.lockstep.drill.internal.faults.FaultTable.Trait;
-import dev.lockstep.drill.internal.report.Ids;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.EnumIds;
+import dev.lockstep.drill.internal.report.Formats;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -12,13 +12,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Everything a drill of caches beside a database depends on: the same settings make the same schedule and the same workload, whose
- * size is fixed.
+ * The settings of a database drill, the fault-injection test of database caches. Equal settings produce the same fault schedule and the
+ * same workload, whose size is fixed.
  *
- * @param topology what is drilled
- * @param seed of the schedule and the workload
- * @param duration how long the faults of Redis go on, 10 s to 1 h; in 20 s there are two faults at least
- * @param faults the faults to draw from
+ * @param topology the Redis topology
+ * @param seed the random seed of the schedule and the workload
+ * @param duration how long Redis faults are injected, 10 s to 1 h; 20 s have at least two faults
+ * @param faults the Redis faults to draw from
  * @param serverBin the redis-server or valkey-server to run; null for the bundled one
  * @param database the database and its faults
  */
@@ -30,13 +30,13 @@ public record DatabaseDrillSettings(
         @Nullable Path serverBin,
         DatabaseSetup database) {
 
-    private static final Duration USUAL_DURATION = Duration.ofSeconds(30);
+    private static final Duration DEFAULT_DURATION = Duration.ofSeconds(30);
 
     /**
-     * These strike a primary or move slots, since a cache does not read from replicas. Never add to them: that would change the schedule
-     * of every seed.
+     * These target a primary or move slots, since a cache does not read from replicas. Never add to them: that would change the schedule of
+     * every seed.
      */
-    private static final Set<FaultKind> USUAL_FAULTS = Set.of(
+    private static final Set<FaultKind> DEFAULT_FAULTS = Set.of(
             FaultKind.KILL_PRIMARY,
             FaultKind.FREEZE_PRIMARY,
             FaultKind.PAUSE_PRIMARY,
@@ -58,10 +58,10 @@ public record DatabaseDrillSettings(
         DrillSettings.require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
         DrillSettings.require(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
-                "the duration of a drill of caches must be 10 s to 1 h; got " + Words.duration(duration));
+                "the duration of a drill of caches must be 10 s to 1 h; got " + Formats.duration(duration));
         for (FaultKind fault : faults) {
             DrillSettings.require(
-                    FaultTable.of(fault).fits(topology), fault.id() + " cannot be applied to a " + topology.id());
+                    FaultTable.of(fault).appliesTo(topology), fault.id() + " cannot be applied to a " + topology.id());
             DrillSettings.require(
                     !FaultTable.of(fault).has(Trait.CLIENT_DRILL_ONLY), fault.id() + " needs --workload client");
         }
@@ -74,38 +74,38 @@ public record DatabaseDrillSettings(
         this(topology, seed, duration, faults, serverBin, DatabaseSetup.USUAL);
     }
 
-    /** 30 s of the usual faults, drawn from a seed. */
+    /** Returns settings for 30 s of the default faults, drawn from a seed. */
     public static DatabaseDrillSettings random(Topology topology, long seed) {
-        return new DatabaseDrillSettings(topology, seed, USUAL_DURATION, usual(topology), null);
+        return new DatabaseDrillSettings(topology, seed, DEFAULT_DURATION, defaultFaults(topology), null);
     }
 
-    private static Set<FaultKind> usual(Topology topology) {
+    private static Set<FaultKind> defaultFaults(Topology topology) {
         Set<FaultKind> kinds = FaultKind.all(topology);
-        kinds.retainAll(USUAL_FAULTS);
+        kinds.retainAll(DEFAULT_FAULTS);
         return kinds;
     }
 
-    /** The same with another seed. */
+    /** Returns a copy with another seed. */
     public DatabaseDrillSettings withSeed(long other) {
         return new DatabaseDrillSettings(topology, other, duration, faults, serverBin, database);
     }
 
-    /** The same for a longer or shorter time. */
+    /** Returns a copy with another duration. */
     public DatabaseDrillSettings withDuration(Duration other) {
         return new DatabaseDrillSettings(topology, seed, other, faults, serverBin, database);
     }
 
-    /** The same with other faults to draw from. */
+    /** Returns a copy with other faults to draw from. */
     public DatabaseDrillSettings withFaults(Set<FaultKind> others) {
         return new DatabaseDrillSettings(topology, seed, duration, others, serverBin, database);
     }
 
-    /** The same on other servers; null for the bundled ones. */
+    /** Returns a copy with another server binary; null for the bundled one. */
     public DatabaseDrillSettings withServerBin(@Nullable Path other) {
         return new DatabaseDrillSettings(topology, seed, duration, faults, other, database);
     }
 
-    /** The same with another database. */
+    /** Returns a copy with another database. */
     public DatabaseDrillSettings withDatabase(DatabaseSetup other) {
         return new DatabaseDrillSettings(topology, seed, duration, faults, serverBin, other);
     }
@@ -117,12 +117,12 @@ public record DatabaseDrillSettings(
                 .option("--topology", topology, Topology.SENTINEL)
                 .option("--seed", seed)
                 .option("--duration", duration)
-                .option("--faults", Ids.list(faults), Ids.list(usual(topology)))
+                .option("--faults", EnumIds.list(faults), EnumIds.list(defaultFaults(topology)))
                 .option("--server-bin", serverBin)
                 .option(
                         "--database-faults",
-                        database.faults().isEmpty() ? "none" : Ids.list(database.faults()),
-                        Ids.list((database.follow() ? DatabaseSetup.FOLLOWED : DatabaseSetup.USUAL).faults()))
+                        database.faults().isEmpty() ? "none" : EnumIds.list(database.faults()),
+                        EnumIds.list((database.follow() ? DatabaseSetup.FOLLOWED : DatabaseSetup.USUAL).faults()))
                 .option("--database-bin", database.databaseBin())
                 .option("--database-driver", database.driver())
                 .option("--pgpool-bin", database.pgpoolBin())

@@ -1,12 +1,13 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.EnumIds;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 
 /**
- * What a drill does to the database behind its caches, or to one of the processes that use them, its <em>pods</em>.
+ * A kind of fault that a database drill injects into the database or into a <em>pod</em> (an application process that uses the caches). A
+ * <em>followed</em> cache is invalidated by <em>followers</em>: pods that read the database's replication log.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
@@ -31,12 +32,15 @@ public enum DatabaseFault {
     WAITING_REPLICA,
     /** A third pod, which only follows the log, is killed. It comes once, and needs a followed cache. */
     KILL_FOLLOWER,
-    /** No follower gets a byte of the log for longer than the bound, while readers and writers go on. It needs a followed cache. */
+    /**
+     * All followers are cut off from the log for longer than the cache's staleness bound, while readers and writers continue. It needs a
+     * followed cache.
+     */
     CUT_FOLLOWERS;
 
     /** Its name on the command line, such as {@code end-connections}. */
     public String id() {
-        return Ids.of(this);
+        return EnumIds.of(this);
     }
 
     /** Reads names separated by commas, or {@code none}. Throws an IllegalArgumentException for an unknown name. */
@@ -45,10 +49,10 @@ public enum DatabaseFault {
         Set<DatabaseFault> faults = EnumSet.noneOf(DatabaseFault.class);
         if (!list.equals("none")) {
             for (String id : list.split(",", -1)) {
-                faults.add(Ids.parse(
+                faults.add(EnumIds.parse(
                         id.strip(),
                         known,
-                        "the faults of the database are " + Ids.list(known) + " or none; got '" + id + "'"));
+                        "the faults of the database are " + EnumIds.list(known) + " or none; got '" + id + "'"));
             }
         }
         return faults;

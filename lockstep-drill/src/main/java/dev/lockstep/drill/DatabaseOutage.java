@@ -6,13 +6,15 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * One fault of the database, and when writers were back after it. Times are nanoseconds since the first call, or {@link #NEVER}.
+ * One database fault in a drill, and when the writer threads recovered from it. Times are nanoseconds since the drill's first call, or
+ * {@link #NEVER}.
  *
+ * @param fromNanos when the fault began
  * @param healedNanos when the database accepted writes again
- * @param withoutCacheNanos when the writers without a cache were back
- * @param dueNanos when the writers with a cache should be back on an idle machine: two seconds later, or two seconds after a fault
- *     that intervened. The verdict does not depend on it
- * @param backNanos when the writers of each of Lockstep's caches were back, by its name
+ * @param withoutCacheNanos when the baseline writers, which use no cache, had recovered
+ * @param dueNanos when the writers with a cache should have recovered on an idle machine: two seconds after the baseline, or after an
+ *     intervening fault. The verdict does not depend on it
+ * @param backNanos when the writers of each Lockstep cache had recovered, by cache name
  */
 public record DatabaseOutage(
         DatabaseFault kind,
@@ -29,12 +31,12 @@ public record DatabaseOutage(
         backNanos = Collections.unmodifiableMap(new LinkedHashMap<>(backNanos));
     }
 
-    /** Whether no other fault postponed the time at which writers were due. */
+    /** Whether no other fault postponed {@link #dueNanos}. */
     public boolean isAlone() {
         return dueNanos - withoutCacheNanos == RecoveryLimit.NANOS;
     }
 
-    /** Whether the writers of this cache were back later than they were due. */
+    /** Whether the writers of this cache recovered after {@link #dueNanos}. */
     public boolean isLate(String cache) {
         return backNanos.getOrDefault(cache, 0L) > dueNanos;
     }

@@ -1,8 +1,8 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.internal.database.DatabaseFaultTable;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.drill.internal.report.ResultTable;
-import dev.lockstep.drill.internal.report.Words;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -11,15 +11,16 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * What happened in one drill of caches beside a database, as data. {@link DatabaseReport} shows it.
+ * The result of one database drill, the fault-injection test of database caches. {@link DatabaseReport} renders it.
  *
- * @param lengthNanos from the first call to the last
- * @param servers the servers and their settings that are not defaults, one line each
- * @param load a description of the caches' load, one line each
+ * @param lengthNanos the time from the first call to the last
+ * @param servers the servers and their non-default settings, one line each
+ * @param load the lines that describe the workload
  * @param failovers how often another node became primary
- * @param caches Lockstep's caches, and then the controls
- * @param outages the faults of the database; {@code faults} has those of Redis
- * @param podFaults the faults that struck one pod alone
+ * @param faults the Redis faults
+ * @param caches Lockstep's caches, and then the controls (conventional caches that run for comparison)
+ * @param outages the database faults
+ * @param podFaults the faults of a single pod (application process)
  */
 public record DatabaseResult(
         DatabaseDrillSettings settings,
@@ -33,11 +34,11 @@ public record DatabaseResult(
         List<DatabaseOutage> outages,
         List<PodFault> podFaults) {
 
-    /** Each fault of the database fails calls in many ways; the report has them all. */
-    private static final int FAILURES_SHOWN = 3;
+    /** A database fault makes calls fail for many reasons; only the HTML report lists them all. */
+    private static final int MAX_FAILURES_SHOWN = 3;
 
-    /** For each kind of disagreement. A log often outlives the report. */
-    private static final int EVIDENCE_SHOWN = 5;
+    /** The limit per kind of disagreement. The text includes evidence because a log often outlives the HTML report. */
+    private static final int MAX_EVIDENCE_SHOWN = 5;
 
     public DatabaseResult {
         servers = List.copyOf(servers);
@@ -82,10 +83,10 @@ public record DatabaseResult(
 
     /** The worst verdict of Lockstep's caches, with the reasons of each. */
     public Verdict verdict() {
-        List<CacheResult> ofLockstep = lockstepCaches();
+        List<CacheResult> cachesUnderTest = lockstepCaches();
         for (Verdict.Kind kind : List.of(Verdict.Kind.INVALID, Verdict.Kind.UNKNOWN)) {
             List<String> reasons = new ArrayList<>();
-            for (CacheResult cache : ofLockstep) {
+            for (CacheResult cache : cachesUnderTest) {
                 if (cache.verdict().kind() == kind) {
                     cache.verdict().reasons().forEach(reason -> reasons.add(cache.name() + ": " + reason));
                 }
@@ -102,57 +103,62 @@ public record DatabaseResult(
         long reads = lockstepCaches().stream()
                 .mapToLong(cache -> cache.figures().reads())
                 .sum();
-        String seen = Words.number(reads) + " reads through " + Words.count(faults.size(), "fault") + " and "
-                + Words.count(failovers, "failover");
+        String summary = Formats.number(reads) + " reads through " + Formats.count(faults.size(), "fault") + " and "
+                + Formats.count(failovers, "failover");
         Verdict verdict = verdict();
         return switch (verdict.kind()) {
-            case VALID -> "Lockstep's caches agreed with the database as promised: " + seen + "." + recovery();
+            case VALID ->
+                "Lockstep's caches agreed with the database as promised: " + summary + "." + describeRecovery();
             case INVALID ->
-                "Lockstep's caches broke their promise in " + seen + ": " + String.join("; ", verdict.reasons()) + ".";
+                "Lockstep's caches broke their promise in " + summary + ": " + String.join("; ", verdict.reasons())
+                        + ".";
             case UNKNOWN ->
                 "The drill did not see enough to say: " + verdict.reasons().get(0) + ".";
         };
     }
 
-    private String recovery() {
-        long late = outages.stream()
+    private String describeRecovery() {
+        long lateRecoveries = outages.stream()
                 .filter(outage -> outage.backNanos().keySet().stream().anyMatch(outage::isLate))
                 .count();
         return outages.isEmpty()
                 ? ""
-                : " Writers came back after " + Words.count(outages.size(), "fault") + " of the database"
-                        + (late == 0 ? "." : ", and were late after " + late + ".");
+                : " Writers came back after " + Formats.count(outages.size(), "fault") + " of the database"
+                        + (lateRecoveries == 0 ? "." : ", and were late after " + lateRecoveries + ".");
     }
 
-    /** The longest extra delay of the cache's writers, over the faults that came alone and those after which they were late. */
-    private String extraDelay(CacheResult cache) {
-        long most = -1;
+    /**
+     * Formats the longest time by which the cache's writers recovered later than writers without a cache. Considers the faults that
+     * overlapped no other, and those with a late recovery.
+     */
+    private String formatMaxRecoveryDelay(CacheResult cache) {
+        long maxDelayNanos = -1;
         for (DatabaseOutage outage : outages) {
-            Long back = outage.backNanos().get(cache.name());
-            if (back != null && (outage.isAlone() || outage.isLate(cache.name()))) {
-                if (back == DatabaseOutage.NEVER) {
+            Long recoveredNanos = outage.backNanos().get(cache.name());
+            if (recoveredNanos != null && (outage.isAlone() || outage.isLate(cache.name()))) {
+                if (recoveredNanos == DatabaseOutage.NEVER) {
                     return "not back";
                 }
-                most = Math.max(most, Math.max(0, back - outage.withoutCacheNanos()));
+                maxDelayNanos = Math.max(maxDelayNanos, Math.max(0, recoveredNanos - outage.withoutCacheNanos()));
             }
         }
-        return most < 0 ? "-" : Words.millis(most);
+        return maxDelayNanos < 0 ? "-" : Formats.millis(maxDelayNanos);
     }
 
     /** The result of each control, in one sentence. */
     public String controls() {
         return caches.stream()
                 .filter(CacheResult::isControl)
-                .map(cache -> cache.name() + ": " + seen(cache) + ".")
+                .map(cache -> cache.name() + ": " + describeViolations(cache) + ".")
                 .collect(Collectors.joining(" "));
     }
 
-    private static String seen(CacheResult cache) {
-        String seen = Arrays.stream(Disagreement.values())
-                .filter(what -> found(cache, what) > 0)
-                .map(what -> what.counted(found(cache, what)))
+    private static String describeViolations(CacheResult cache) {
+        String summary = Arrays.stream(Disagreement.values())
+                .filter(kind -> violationCount(cache, kind) > 0)
+                .map(kind -> kind.formatCount(violationCount(cache, kind)))
                 .collect(Collectors.joining(", "));
-        return seen.isEmpty() ? "nothing old" : seen;
+        return summary.isEmpty() ? "nothing old" : summary;
     }
 
     /** The result as rows of a table, the verdicts first: a cell for each cache. */
@@ -162,63 +168,65 @@ public record DatabaseResult(
 
     ResultTable<CacheResult> table() {
         ResultTable<CacheResult> table = new ResultTable<>(caches, CacheResult::name, CacheResult::verdict);
-        for (Disagreement what : Disagreement.values()) {
-            table.finding(
-                    what.title(),
-                    what.meaning(),
-                    cache -> Words.number(found(cache, what)),
-                    cache -> found(cache, what) > 0);
+        for (Disagreement kind : Disagreement.values()) {
+            table.addFinding(
+                    kind.title(),
+                    kind.meaning(),
+                    cache -> Formats.number(violationCount(cache, kind)),
+                    cache -> violationCount(cache, kind) > 0);
         }
-        table.figure(
+        table.addStatistic(
                 "writers back later than without a cache",
                 "The most after a fault of the database that came alone, or after which they were late. It should be under 2 s on an idle machine, and is no part of the verdict. Writers are back when each has"
                         + " finished two transactions and none stalls afterwards.",
-                this::extraDelay);
-        table.count(
+                this::formatMaxRecoveryDelay);
+        table.addCount(
                 "  transactions refused after that",
                 "Transactions that failed although those 2 s were over. No part of the verdict.",
                 cache -> cache.figures().refused());
-        table.count(
+        table.addCount(
                 "old reads that are allowed",
                 "Older than a commit that had ended before the read began, but the cache had not been told yet, a near cache's"
                         + " lease or the bound had not run out, or a failover had just lost the notification.",
                 cache -> cache.figures().allowed());
-        table.count("reads", cache -> cache.figures().reads());
-        table.figure("  from Redis", cache -> Words.percent(cache.figures().hits()));
-        table.figure(
+        table.addCount("reads", cache -> cache.figures().reads());
+        table.addStatistic(
+                "  from Redis", cache -> Formats.percent(cache.figures().hits()));
+        table.addStatistic(
                 "  from Redis, outside of faults",
-                cache -> Words.percent(cache.figures().calmHits()));
-        table.count("  from a near cache", cache -> cache.figures().nearHits());
-        table.count(
+                cache -> Formats.percent(cache.figures().calmHits()));
+        table.addCount("  from a near cache", cache -> cache.figures().nearHits());
+        table.addCount(
                 "  from a replica of the database",
                 "The caller's own load went to a replica. Such a read is judged like all others.",
                 cache -> cache.figures().fromReplica());
-        table.count(
+        table.addCount(
                 "    old, and excused",
                 "Not among the old reads: an older release returned it, or \"soon equal\" counted it while its pod could reach only the replica.",
                 cache -> cache.figures().excused());
-        table.count("values refreshed ahead", cache -> cache.figures().refreshes());
-        table.count("transactions committed", cache -> cache.figures().commits());
-        table.count("calls failed", cache -> cache.figures().failed());
-        table.figure(
+        table.addCount("values refreshed ahead", cache -> cache.figures().refreshes());
+        table.addCount("transactions committed", cache -> cache.figures().commits());
+        table.addCount("calls failed", cache -> cache.figures().failed());
+        table.addStatistic(
                 "the cache's part of a commit, median",
                 "What the cache does before a commit and after it. Waits for locks of the application's rows are not in it.",
-                cache -> millis(cache.figures().part().median()));
-        table.figure(
+                cache -> formatMillis(cache.figures().part().median()));
+        table.addStatistic(
                 "  99% outside of faults",
-                cache -> millis(cache.figures().part().p99()));
-        table.figure("  longest", cache -> millis(cache.figures().part().longest()));
+                cache -> formatMillis(cache.figures().part().p99()));
+        table.addStatistic(
+                "  longest", cache -> formatMillis(cache.figures().part().longest()));
         return table;
     }
 
-    static long found(CacheResult cache, Disagreement what) {
+    static long violationCount(CacheResult cache, Disagreement kind) {
         return cache.findings().stream()
-                .filter(finding -> finding.what() == what)
+                .filter(finding -> finding.what() == kind)
                 .mapToLong(finding -> finding.found().size())
                 .sum();
     }
 
-    private static String millis(long nanos) {
+    private static String formatMillis(long nanos) {
         return nanos < 0 ? "-" : String.format(Locale.ROOT, "%,.1f ms", nanos / 1e6);
     }
 
@@ -231,47 +239,51 @@ public record DatabaseResult(
             cache.verdict().reasons().forEach(reason -> text.append("  " + cache.name() + ": " + reason + "\n"));
             if (!cache.isControl()) {
                 cache.findings().stream()
-                        .flatMap(finding -> finding.found().stream().limit(EVIDENCE_SHOWN))
-                        .forEach(found -> text.append("    " + found.evidence() + "\n"));
+                        .flatMap(finding -> finding.found().stream().limit(MAX_EVIDENCE_SHOWN))
+                        .forEach(occurrence -> text.append("    " + occurrence.evidence() + "\n"));
             }
-            failures(cache.figures().failures()).stream()
-                    .limit(FAILURES_SHOWN)
+            failureLines(cache.figures().failures()).stream()
+                    .limit(MAX_FAILURES_SHOWN)
                     .forEach(line -> text.append("  " + cache.name() + ", failed: " + line + "\n"));
         }
         return text.toString();
     }
 
     /** Failures by their reason, the most frequent first. */
-    static List<String> failures(Map<String, Long> failures) {
+    static List<String> failureLines(Map<String, Long> failures) {
         return failures.entrySet().stream()
                 .sorted(Map.Entry.<String, Long>comparingByValue().reversed().thenComparing(Map.Entry.comparingByKey()))
-                .map(failure -> Words.number(failure.getValue()) + " × " + failure.getKey())
+                .map(failure -> Formats.number(failure.getValue()) + " × " + failure.getKey())
                 .toList();
     }
 
     /** One sentence for each fault of the database, with all its times. */
     List<String> outageLines() {
-        return outages.stream().map(DatabaseResult::line).toList();
+        return outages.stream().map(DatabaseResult::describeOutage).toList();
     }
 
-    private static String line(DatabaseOutage outage) {
-        StringBuilder text =
-                new StringBuilder(DatabaseFaultTable.what(outage.kind()) + " at " + Words.at(outage.fromNanos())
+    private static String describeOutage(DatabaseOutage outage) {
+        StringBuilder text = new StringBuilder(
+                DatabaseFaultTable.description(outage.kind()) + " at " + Formats.timestamp(outage.fromNanos())
                         + (outage.isAlone() ? "" : ", beside another fault") + ": writers back without a cache "
-                        + after(outage, outage.withoutCacheNanos()));
-        outage.backNanos().forEach((cache, back) -> text.append(", " + cache + " " + after(outage, back)));
+                        + formatRecoveryTime(outage, outage.withoutCacheNanos()));
+        outage.backNanos()
+                .forEach((cache, recoveredNanos) ->
+                        text.append(", " + cache + " " + formatRecoveryTime(outage, recoveredNanos)));
         return text.toString();
     }
 
-    private static String after(DatabaseOutage outage, long moment) {
-        return moment == DatabaseOutage.NEVER ? "not at all" : "after " + Words.millis(moment - outage.healedNanos());
+    private static String formatRecoveryTime(DatabaseOutage outage, long recoveredNanos) {
+        return recoveredNanos == DatabaseOutage.NEVER
+                ? "not at all"
+                : "after " + Formats.millis(recoveredNanos - outage.healedNanos());
     }
 
     /** One sentence for each fault of a pod. */
     List<String> podFaultLines() {
         return podFaults.stream()
-                .map(fault -> "pod " + fault.pod() + " " + DatabaseFaultTable.what(fault.kind()) + " from "
-                        + Words.at(fault.fromNanos()) + " to " + Words.at(fault.healedNanos()))
+                .map(fault -> "pod " + fault.pod() + " " + DatabaseFaultTable.description(fault.kind()) + " from "
+                        + Formats.timestamp(fault.fromNanos()) + " to " + Formats.timestamp(fault.healedNanos()))
                 .toList();
     }
 }

@@ -7,16 +7,17 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which database a drill of caches starts, what happens to it and to the pods, and which caches share it.
+ * The database part of a database drill's settings: the server to start, the faults of the database and of the pods (application
+ * processes), and the caches to run.
  *
- * @param faults may be empty
- * @param databaseBin the server of MariaDB or MySQL; null for the bundled PostgreSQL
+ * @param faults the faults to inject; may be empty
+ * @param databaseBin the MariaDB or MySQL server binary; null for the bundled PostgreSQL
  * @param driver the jar of its JDBC driver; null if that is on the class path
  * @param pgpoolBin the Pgpool-II to run in front of PostgreSQL; null for none
- * @param olderRelease the {@code lockstep.jar} of an older release, which then makes the tables and runs Lockstep's caches in one of
- *     the two pods; null for none
- * @param controls whether the usual ways to evict run beside Lockstep's caches
- * @param follow whether Lockstep's cache is one that follows the database's log, and whose writers tell nobody
+ * @param olderRelease the {@code lockstep.jar} of an older release, which then creates the tables and runs Lockstep's caches in one of the
+ *     two pods; null for none
+ * @param controls whether conventional cache-aside strategies also run, for comparison
+ * @param follow whether Lockstep's cache is invalidated by following the database's replication log, instead of by its writers
  */
 public record DatabaseSetup(
         Set<DatabaseFault> faults,
@@ -75,12 +76,12 @@ public record DatabaseSetup(
                 olderRelease == null || !follow,
                 "an older release follows no log; leave out --older-release or --follow");
         if (follow && driver != null) {
-            BinlogJars.beside(driver); // refuses before any server starts
+            BinlogJars.findNextTo(driver); // fails before any server starts
         }
         faults = Set.copyOf(faults);
     }
 
-    /** With caches that their writers tell. */
+    /** Creates a setup whose caches are invalidated by their writers. */
     public DatabaseSetup(
             Set<DatabaseFault> faults,
             @Nullable Path databaseBin,
@@ -91,7 +92,7 @@ public record DatabaseSetup(
         this(faults, databaseBin, driver, pgpoolBin, olderRelease, controls, false);
     }
 
-    /** The same with other faults. */
+    /** Returns a copy with other faults. */
     public DatabaseSetup withFaults(Set<DatabaseFault> others) {
         return new DatabaseSetup(others, databaseBin, driver, pgpoolBin, olderRelease, controls, follow);
     }

@@ -1,10 +1,11 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import java.util.List;
 
 /**
- * A way in which a cache and its database disagree. One occurrence against its promise makes a verdict INVALID.
+ * A kind of inconsistency between a cache and its database. One occurrence that the cache's consistency level forbids makes a drill's
+ * verdict INVALID.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
@@ -38,11 +39,11 @@ public enum Disagreement {
     }
 
     /** Such as {@code 1 old read}. */
-    String counted(long number) {
-        return Words.number(number) + " " + (number == 1 ? singular : title);
+    String formatCount(long number) {
+        return Formats.number(number) + " " + (number == 1 ? singular : title);
     }
 
-    /** One sentence. */
+    /** A one-sentence explanation. */
     public String meaning() {
         return meaning;
     }
@@ -50,8 +51,9 @@ public enum Disagreement {
     /**
      * The occurrences of one kind of disagreement.
      *
-     * @param judged how many reads or rows could be judged
-     * @param found every occurrence, in the order of time
+     * @param what the kind
+     * @param judged the number of reads or rows checked
+     * @param found every occurrence, in time order
      */
     public record Finding(Disagreement what, long judged, List<Occurrence> found) {
         public Finding {

@@ -1,18 +1,19 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.internal.client.ClientExecution;
-import dev.lockstep.drill.internal.faults.Guard;
+import dev.lockstep.drill.internal.faults.GuardScript;
 
 /**
- * A drill, which runs a client and its control together on real servers, injects faults, and ends with a verdict.
+ * A fault-injection test of the client. It runs Lockstep and a control (plain Lettuce, for comparison) together on real servers, injects
+ * faults, and ends with a verdict.
  *
  * <pre>{@code
  * DrillResult result = new Drill(DrillSettings.story(DrillSettings.Topology.CLUSTER)).run();
  * Report.write(result, Path.of("report.html"));
  * }</pre>
  *
- * <p>Each run starts servers of its own on 127.0.0.1 and leaves nothing behind. It never freezes the calling JVM: if the schedule has
- * {@link FaultKind#PAUSE_APP}, the clients run in another one, which gets the class path of the caller. Not thread-safe.
+ * <p>Each run starts its own servers on 127.0.0.1 and leaves nothing behind. It never freezes the calling JVM: if the schedule has
+ * {@link FaultKind#PAUSE_APP}, the clients run in a child JVM with the caller's class path. Not thread-safe.
  */
 public final class Drill {
 
@@ -20,10 +21,10 @@ public final class Drill {
 
     private DrillListener listener = new DrillListener() {};
 
-    /** Lockstep, and plain Lettuce as control. */
+    /** Creates a drill of Lockstep, with plain Lettuce as the control. */
     public Drill(DrillSettings settings) {
         if (settings.faults().contains(FaultKind.GUARDED_EMPTY_PRIMARY)) {
-            Guard.cli(settings.serverBin()); // fails before any server starts
+            GuardScript.findCli(settings.serverBin()); // fails before any server starts
         }
         this.settings = settings;
     }

@@ -6,10 +6,10 @@ import java.util.List;
 public interface DrillListener {
 
     /** A new phase begins, such as {@code starting servers}. */
-    default void onPhase(String what) {}
+    default void onPhase(String description) {}
 
     /** A fault was injected, or the deployment has recovered from one. */
-    default void onFault(long atNanos, String what) {}
+    default void onFault(long atNanos, String description) {}
 
     /** Called about once a second while the workload runs. */
     default void onProgress(Progress progress) {}
@@ -17,10 +17,10 @@ public interface DrillListener {
     /**
      * Called about once a second during a copy drill.
      *
-     * @param how the state of the copy, in words
-     * @param writesPerSecond what the source acknowledged
+     * @param state a description of the copy's state
+     * @param writesPerSecond the rate of writes that the source acknowledged
      */
-    default void onCopy(long atNanos, String how, long writesPerSecond) {}
+    default void onCopy(long atNanos, String state, long writesPerSecond) {}
 
     /**
      * The current state of the workload.
@@ -35,11 +35,11 @@ public interface DrillListener {
     }
 
     /**
-     * What one client did since the last report.
+     * The calls of one client since the last report.
      *
      * @param perSecond successful calls per second
      * @param failed calls that ended with an exception
-     * @param unconfirmed how many of those are writes as in {@link Figures#unconfirmed}
+     * @param unconfirmed how many of those were durable writes that were executed, but that too few replicas confirmed in time
      */
     record Calls(String client, long perSecond, long failed, long unconfirmed) {
 

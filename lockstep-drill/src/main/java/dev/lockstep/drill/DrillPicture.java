@@ -3,11 +3,11 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.internal.client.ClientTable;
 import dev.lockstep.drill.internal.faults.FaultTable;
 import dev.lockstep.drill.internal.report.FaultLabels;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.drill.internal.report.Headline;
 import dev.lockstep.drill.internal.report.Markup;
 import dev.lockstep.drill.internal.report.ReportPage;
 import dev.lockstep.drill.internal.report.TimeAxis;
-import dev.lockstep.drill.internal.report.Words;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,34 +16,34 @@ import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
 /**
- * One drill as a picture that stands alone, for a README or the record of an incident: when each client could write, which reads
- * missed its own writes, and three figures. An SVG without scripts and fonts, readable in light and dark; small screens hide the
- * elements of the class {@code wide}.
+ * Renders a drill's result as a standalone SVG, for a README or an incident record: when each client could write, which reads missed its
+ * own writes, and three statistics. The SVG has no scripts or fonts, and has light and dark themes. Small screens hide the elements of the
+ * CSS class {@code wide}.
  */
 public final class DrillPicture {
     private static final double WIDTH = 800;
     private static final double MARGIN = 26;
     private static final double LEFT = 204;
     private static final double RIGHT = WIDTH - MARGIN;
-    private static final double HEAD = 89;
-    private static final double LABEL_LINE = 17;
-    private static final double LANE = 17;
-    private static final double GAP = 4;
-    private static final double LANES = 2 * LANE + GAP;
-    private static final double CLIENT = 94;
+    private static final double HEADER_HEIGHT = 89;
+    private static final double LABEL_HEIGHT = 17;
+    private static final double LANE_HEIGHT = 17;
+    private static final double LANE_GAP = 4;
+    private static final double BOTH_LANES_HEIGHT = 2 * LANE_HEIGHT + LANE_GAP;
+    private static final double CLIENT_HEIGHT = 94;
 
     /** A longer name of a client takes two lines. */
     private static final int MAX_NAME_LENGTH = 14;
 
     /** The shortest gap that is drawn, in buckets. A shorter time without a call means nothing. */
-    private static final int SHORTEST_GAP = 2;
+    private static final int MIN_GAP_BUCKETS = 2;
 
     /**
-     * One figure of one client.
+     * One statistic of one client.
      *
-     * @param mark how the lanes show it; empty if they do not
+     * @param markerClass the CSS class with which the lanes show it; empty if they do not
      */
-    private record Figure(String mark, String number, String words) {}
+    private record Statistic(String markerClass, String number, String caption) {}
 
     private final DrillResult result;
     private final Markup svg = new Markup();
@@ -55,9 +55,9 @@ public final class DrillPicture {
     private DrillPicture(DrillResult result) {
         this.result = result;
         this.axis = new TimeAxis(svg, result.lengthNanos(), 0, LEFT, RIGHT);
-        this.labels = new FaultLabels(result.faults(), DrillPicture::inShort, axis, RIGHT);
-        this.top = HEAD + labels.lines() * LABEL_LINE;
-        this.bottom = top + result.clients().size() * CLIENT;
+        this.labels = new FaultLabels(result.faults(), DrillPicture::shortName, axis, RIGHT);
+        this.top = HEADER_HEIGHT + labels.lineCount() * LABEL_HEIGHT;
+        this.bottom = top + result.clients().size() * CLIENT_HEIGHT;
     }
 
     /** The whole picture. */
@@ -74,21 +74,21 @@ public final class DrillPicture {
         ReportPage.write(svg(result), file);
     }
 
-    private static String inShort(FaultWindow fault) {
-        return FaultTable.of(fault.kind()).inShort();
+    private static String shortName(FaultWindow fault) {
+        return FaultTable.of(fault.kind()).shortName();
     }
 
-    private static String seconds(long nanos) {
+    private static String formatSeconds(long nanos) {
         return String.format(Locale.ROOT, "%.1f s", nanos / 1e9);
     }
 
-    private static List<Figure> figures(ClientResult client) {
-        int stale = ClientTable.count(client, Anomaly.OWN_WRITE_NOT_READ);
+    private static List<Statistic> statistics(ClientResult client) {
+        int stale = ClientTable.violationCount(client, Anomaly.OWN_WRITE_NOT_READ);
         long failed = client.figures().callsFailed();
         return List.of(
-                new Figure("old", Words.number(stale), stale == 1 ? "stale read" : "stale reads"),
-                new Figure("none", seconds(client.figures().writes().stall()), "without a write"),
-                new Figure("", Words.number(failed), failed == 1 ? "call failed" : "calls failed"));
+                new Statistic("old", Formats.number(stale), stale == 1 ? "stale read" : "stale reads"),
+                new Statistic("none", formatSeconds(client.figures().writes().stall()), "without a write"),
+                new Statistic("", Formats.number(failed), failed == 1 ? "call failed" : "calls failed"));
     }
 
     private String draw() {
@@ -99,24 +99,24 @@ public final class DrillPicture {
                 WIDTH, height, WIDTH, height);
         svg.add("<title id=\"title\">%s</title>", Headline.of(result));
         svg.add("<desc id=\"desc\">%s</desc>", description());
-        svg.add("<style>\n" + ReportPage.resource("picture.css") + "</style>");
+        svg.add("<style>\n" + ReportPage.readResource("picture.css") + "</style>");
         svg.add(
                 "<rect class=\"card\" x=\"0.5\" y=\"0.5\" width=\"%.0f\" height=\"%.0f\" rx=\"10\"/>",
                 WIDTH - 1, height - 1);
-        head();
+        drawHeader();
         for (int i = 0; i < result.clients().size(); i++) {
-            client(result.clients().get(i), top + i * CLIENT);
+            drawClient(result.clients().get(i), top + i * CLIENT_HEIGHT);
         }
-        labels.all().forEach(this::line);
-        labels.all().forEach(this::name);
-        List<Integer> seconds = axis.seconds();
-        for (int i = 0; i < seconds.size(); i++) {
+        labels.all().forEach(this::drawFaultLine);
+        labels.all().forEach(this::drawFaultName);
+        List<Integer> tickSeconds = axis.tickSeconds();
+        for (int i = 0; i < tickSeconds.size(); i++) {
             svg.add(
                     "<text class=\"" + (i % 2 == 0 ? "" : "wide") + "\" x=\"%.1f\" y=\"%.1f\" text-anchor=\"middle\">"
                             + "%d s</text>",
-                    axis.x(seconds.get(i) * 1_000_000_000L),
+                    axis.x(tickSeconds.get(i) * 1_000_000_000L),
                     bottom,
-                    seconds.get(i));
+                    tickSeconds.get(i));
         }
         return svg.add("</svg>").toString();
     }
@@ -124,19 +124,19 @@ public final class DrillPicture {
     /** The picture's text alternative. */
     private String description() {
         String faults = result.faults().stream()
-                .map(fault -> inShort(fault) + " at " + seconds(fault.fromNanos()))
+                .map(fault -> shortName(fault) + " at " + formatSeconds(fault.fromNanos()))
                 .collect(Collectors.joining(", "));
         String clients = result.clients().stream()
                 .map(client -> client.name() + ": "
-                        + figures(client).stream()
-                                .map(figure -> figure.number() + " " + figure.words())
+                        + statistics(client).stream()
+                                .map(figure -> figure.number() + " " + figure.caption())
                                 .collect(Collectors.joining(", ")))
                 .collect(Collectors.joining(". "));
         return (faults.isEmpty() ? "" : "Faults: " + faults + ". ") + clients + ".";
     }
 
-    private void head() {
-        String verdict = Headline.inShort(result);
+    private void drawHeader() {
+        String verdict = Headline.verdictPhrase(result);
         svg.add(
                 "<text class=\"head\" x=\"%.0f\" y=\"37\">%s<tspan class=\"wide\">%s</tspan></text>",
                 MARGIN, verdict, Headline.of(result).substring(verdict.length()));
@@ -146,97 +146,106 @@ public final class DrillPicture {
     }
 
     /** Draws a line from below the fault's name through the rows of every client. */
-    private void line(FaultLabels.Label label) {
+    private void drawFaultLine(FaultLabels.Label label) {
         double x = axis.x(label.fault().fromNanos());
         for (int i = 0; i < result.clients().size(); i++) {
-            double client = top + i * CLIENT;
+            double clientTop = top + i * CLIENT_HEIGHT;
             svg.add(
-                    "<path class=\"fault " + wide(label) + "\" d=\"M%.1f %.1fV%.1f\"/>",
+                    "<path class=\"fault " + visibilityClass(label) + "\" d=\"M%.1f %.1fV%.1f\"/>",
                     x,
-                    i == 0 ? baseline(label) + 4 : client - 8,
-                    client + LANES + 4);
+                    i == 0 ? baseline(label) + 4 : clientTop - 8,
+                    clientTop + BOTH_LANES_HEIGHT + 4);
         }
     }
 
     /** Draws the fault's name on a background that hides the lines of the names above it. */
-    private void name(FaultLabels.Label label) {
+    private void drawFaultName(FaultLabels.Label label) {
         double y = baseline(label);
         svg.add(
-                "<rect class=\"ground " + wide(label) + "\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"%.0f\"/>",
+                "<rect class=\"ground " + visibilityClass(label)
+                        + "\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"%.0f\"/>",
                 label.x(),
                 y - 12,
                 label.end() - label.x(),
-                LABEL_LINE);
-        svg.add("<text class=\"" + wide(label) + "\" x=\"%.1f\" y=\"%.1f\">%s</text>", label.x(), y, label.text());
+                LABEL_HEIGHT);
+        svg.add(
+                "<text class=\"" + visibilityClass(label) + "\" x=\"%.1f\" y=\"%.1f\">%s</text>",
+                label.x(),
+                y,
+                label.text());
     }
 
     private double baseline(FaultLabels.Label label) {
-        return top - 13 - label.line() * LABEL_LINE;
+        return top - 13 - label.line() * LABEL_HEIGHT;
     }
 
-    private static String wide(FaultLabels.Label label) {
+    private static String visibilityClass(FaultLabels.Label label) {
         return label.fitsLarge() ? "" : "wide";
     }
 
-    private void client(ClientResult client, double y) {
+    private void drawClient(ClientResult client, double y) {
         Throughput calls = client.throughput();
         String[] lines = client.name().split(" ", client.name().length() > MAX_NAME_LENGTH ? 2 : 1);
         for (int i = 0; i < lines.length; i++) {
             svg.add(
                     "<text class=\"name\" x=\"%.0f\" y=\"%.1f\">%s</text>",
-                    MARGIN, y + 14 + i * (LANE + GAP), lines[i]);
+                    MARGIN, y + 14 + i * (LANE_HEIGHT + LANE_GAP), lines[i]);
         }
-        lane("write", "writes", y, calls, calls.writes());
-        lane("read", "reads", y + LANE + GAP, calls, calls.reads());
+        drawLane("write", "writes", y, calls, calls.writes());
+        drawLane("read", "reads", y + LANE_HEIGHT + LANE_GAP, calls, calls.reads());
         // One line for each read, or for all in the same place.
-        String stale = client.findings().stream()
+        String staleReadPath = client.findings().stream()
                 .filter(finding -> finding.anomaly() == Anomaly.OWN_WRITE_NOT_READ)
                 .flatMap(finding -> finding.violations().stream())
-                .map(read ->
-                        String.format(Locale.ROOT, "M%.0f %.0fv%.0f", axis.x(read.atNanos()), y + LANE + GAP, LANE))
+                .map(read -> String.format(
+                        Locale.ROOT,
+                        "M%.0f %.0fv%.0f",
+                        axis.x(read.atNanos()),
+                        y + LANE_HEIGHT + LANE_GAP,
+                        LANE_HEIGHT))
                 .distinct()
                 .collect(Collectors.joining());
-        svg.add("<path class=\"old\" d=\"%s\"/>", stale);
-        List<Figure> figures = figures(client);
-        for (int i = 0; i < figures.size(); i++) {
-            figure(figures.get(i), i, y + LANES + 23);
+        svg.add("<path class=\"old\" d=\"%s\"/>", staleReadPath);
+        List<Statistic> statistics = statistics(client);
+        for (int i = 0; i < statistics.size(); i++) {
+            drawStatistic(statistics.get(i), i, y + BOTH_LANES_HEIGHT + 23);
         }
     }
 
     /** Draws when these calls succeeded, and the gaps in which none did. */
-    private void lane(String kind, String name, double y, Throughput calls, List<Integer> succeeded) {
+    private void drawLane(String cssClass, String name, double y, Throughput calls, List<Integer> succeeded) {
         svg.add("<text class=\"wide\" x=\"%.1f\" y=\"%.1f\" text-anchor=\"end\">%s</text>", LEFT - 10, y + 13, name);
-        rect(kind, LEFT, RIGHT, y);
-        IntPredicate none = i -> i < succeeded.size() && succeeded.get(i) == 0;
-        int from = 0;
+        drawRect(cssClass, LEFT, RIGHT, y);
+        IntPredicate isEmptyBucket = i -> i < succeeded.size() && succeeded.get(i) == 0;
+        int gapStart = 0;
         for (int i = 0; i <= succeeded.size(); i++) {
-            if (!none.test(i)) {
-                if (i - from >= SHORTEST_GAP) {
-                    rect("none", axis.x(from * calls.bucketNanos()), axis.x(i * calls.bucketNanos()), y);
+            if (!isEmptyBucket.test(i)) {
+                if (i - gapStart >= MIN_GAP_BUCKETS) {
+                    drawRect("none", axis.x(gapStart * calls.bucketNanos()), axis.x(i * calls.bucketNanos()), y);
                 }
-                from = i + 1;
+                gapStart = i + 1;
             }
         }
     }
 
-    private void rect(String kind, double from, double to, double y) {
+    private void drawRect(String cssClass, double from, double to, double y) {
         svg.add(
-                "<rect class=\"" + kind + "\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"%.0f\"/>",
+                "<rect class=\"" + cssClass + "\" x=\"%.1f\" y=\"%.1f\" width=\"%.1f\" height=\"%.0f\"/>",
                 from,
                 y,
                 to - from,
-                LANE);
+                LANE_HEIGHT);
     }
 
-    private void figure(Figure figure, int column, double y) {
+    private void drawStatistic(Statistic figure, int column, double y) {
         double x = LEFT + column * (RIGHT - LEFT) / 3;
         svg.add("<g class=\"column" + column + "\">");
-        if (!figure.mark().isEmpty()) {
-            svg.add("<path class=\"" + figure.mark() + " key\" d=\"M%.1f %.1fv12\"/>", x + 2.5, y - 12);
+        if (!figure.markerClass().isEmpty()) {
+            svg.add("<path class=\"" + figure.markerClass() + " key\" d=\"M%.1f %.1fv12\"/>", x + 2.5, y - 12);
             x += 11;
         }
         svg.add(
                 "<text x=\"%.1f\" y=\"%.1f\"><tspan class=\"figure\">%s</tspan> %s</text></g>",
-                x, y, figure.number(), figure.words());
+                x, y, figure.number(), figure.caption());
     }
 }

@@ -3,12 +3,12 @@ package dev.lockstep.drill;
 import java.util.List;
 
 /**
- * What happened in one drill, as data. {@link VerdictTable} and {@link Report} show it.
+ * The result of one client drill (a fault-injection test). {@link VerdictTable} and {@link Report} render it.
  *
- * @param lengthNanos from the first call to the last
+ * @param lengthNanos the time from the first call to the last
  * @param failovers how often another node became primary
- * @param servers the servers and their settings that are not defaults, one line each
- * @param clients the client that the drill is about first, controls after it
+ * @param servers the servers and their non-default settings, one line each
+ * @param clients the client under test, followed by those that ran for comparison
  */
 public record DrillResult(
         DrillSettings settings,

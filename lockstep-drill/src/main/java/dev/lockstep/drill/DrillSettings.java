@@ -2,8 +2,8 @@ package dev.lockstep.drill;
 
 import dev.lockstep.drill.internal.faults.FaultTable;
 import dev.lockstep.drill.internal.faults.Schedule;
-import dev.lockstep.drill.internal.report.Ids;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.EnumIds;
+import dev.lockstep.drill.internal.report.Formats;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -12,16 +12,16 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Everything a drill depends on: the same settings make the same schedule and the same workload.
+ * The settings of a client drill (a fault-injection test). Equal settings produce the same fault schedule and the same workload.
  *
- * @param topology what is drilled
- * @param seed of the schedule, the workload and the bounds; the story has a fixed schedule
- * @param isStory whether the schedule is the {@link #story}, not drawn from the seed
- * @param duration from the first call to the last, 5 s to 1 h; about 70 bytes are kept per call
+ * @param topology the Redis topology
+ * @param seed the random seed of the schedule, the workload and its staleness bounds
+ * @param isStory whether the drill has a fixed schedule (the {@link #story}) instead of one drawn from the seed
+ * @param duration the time from the first call to the last, 5 s to 1 h; about 70 bytes are kept per call
  * @param faults the faults that a random schedule draws from
  * @param load the load on each client
  * @param serverBin the redis-server or valkey-server to run; null for the bundled one
- * @param endpoint the model of the address with {@link Topology#ENDPOINT}, and null with any other topology
+ * @param endpoint the simulated service for {@link Topology#ENDPOINT}; null with any other topology
  * @param isDemo whether the drill is the {@link #demo}
  */
 public record DrillSettings(
@@ -39,7 +39,7 @@ public record DrillSettings(
     private static final Load DEMO_LOAD = new Load(8, 400, Duration.ofSeconds(5));
 
     /** Never add to these: that would change the schedule of every seed. */
-    private static final Set<FaultKind> USUAL_FAULTS = Set.of(
+    private static final Set<FaultKind> DEFAULT_FAULTS = Set.of(
             FaultKind.KILL_PRIMARY,
             FaultKind.FREEZE_PRIMARY,
             FaultKind.PAUSE_PRIMARY,
@@ -81,7 +81,7 @@ public record DrillSettings(
 
         /** Its name in lower case. */
         public String id() {
-            return Ids.of(this);
+            return EnumIds.of(this);
         }
 
         String withArticle() {
@@ -94,7 +94,7 @@ public record DrillSettings(
          * @throws IllegalArgumentException if there is no such topology
          */
         public static Topology parse(String id) {
-            return Ids.parse(
+            return EnumIds.parse(
                     id, List.of(values()), "the topology must be sentinel, cluster or endpoint; got '" + id + "'");
         }
     }
@@ -108,7 +108,7 @@ public record DrillSettings(
      */
     public record Load(int threads, int rate, Duration timeout) {
 
-        /** 16 threads, 2000 calls/s, 5 s per call. */
+        /** The default: 16 threads, 2000 calls/s, and a timeout of 5 s. */
         public static final Load USUAL = new Load(16, 2_000, Duration.ofSeconds(5));
 
         public Load {
@@ -116,7 +116,7 @@ public record DrillSettings(
             require(rate >= 10 && rate <= 100_000, "rate must be 10 to 100000 calls/s; got " + rate);
             require(
                     timeout.toMillis() >= 100 && timeout.toSeconds() <= 60,
-                    "the timeout of a call must be 100 ms to 60 s; got " + Words.duration(timeout));
+                    "the timeout of a call must be 100 ms to 60 s; got " + Formats.duration(timeout));
         }
     }
 
@@ -124,10 +124,10 @@ public record DrillSettings(
         require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
         require(
                 duration.toSeconds() >= 5 && duration.toHours() <= 1,
-                "the duration must be 5 s to 1 h; got " + Words.duration(duration));
+                "the duration must be 5 s to 1 h; got " + Formats.duration(duration));
         for (FaultKind fault : faults) {
             require(
-                    FaultTable.of(fault).fits(topology),
+                    FaultTable.of(fault).appliesTo(topology),
                     fault.id() + " cannot be applied to " + topology.withArticle());
         }
         require(
@@ -152,7 +152,7 @@ public record DrillSettings(
         this(topology, seed, isStory, duration, faults, load, serverBin, endpoint, false);
     }
 
-    /** With the {@link DrillEndpoint#USUAL usual} model, if the topology has an endpoint. */
+    /** Uses the {@link DrillEndpoint#USUAL default} endpoint model, if the topology has an endpoint. */
     public DrillSettings(
             Topology topology,
             long seed,
@@ -177,8 +177,8 @@ public record DrillSettings(
      * the primary is killed.
      */
     public static DrillSettings story(Topology topology) {
-        Duration length = Schedule.story(topology).length();
-        return new DrillSettings(topology, 1, true, length, usualFaults(topology), Load.USUAL, null);
+        Duration length = Schedule.fixed(topology).length();
+        return new DrillSettings(topology, 1, true, length, defaultFaults(topology), Load.USUAL, null);
     }
 
     /**
@@ -188,56 +188,57 @@ public record DrillSettings(
     public static DrillSettings demo() {
         Topology topology = Topology.SENTINEL;
         return new DrillSettings(
-                topology, 1, true, Schedule.demo().length(), usualFaults(topology), DEMO_LOAD, null, null, true);
+                topology, 1, true, Schedule.demo().length(), defaultFaults(topology), DEMO_LOAD, null, null, true);
     }
 
-    /** A minute of the usual faults, drawn from a seed. */
+    /** Returns settings for a minute of the default faults, drawn from a seed. */
     public static DrillSettings random(Topology topology, long seed) {
-        return new DrillSettings(topology, seed, false, Duration.ofMinutes(1), usualFaults(topology), Load.USUAL, null);
+        return new DrillSettings(
+                topology, seed, false, Duration.ofMinutes(1), defaultFaults(topology), Load.USUAL, null);
     }
 
-    private static Set<FaultKind> usualFaults(Topology topology) {
-        Set<FaultKind> kinds = EnumSet.copyOf(USUAL_FAULTS);
-        kinds.removeIf(kind -> !FaultTable.of(kind).fits(topology));
+    private static Set<FaultKind> defaultFaults(Topology topology) {
+        Set<FaultKind> kinds = EnumSet.copyOf(DEFAULT_FAULTS);
+        kinds.removeIf(kind -> !FaultTable.of(kind).appliesTo(topology));
         if (topology == Topology.ENDPOINT) {
-            kinds.add(FaultKind.LOSE_WRITES); // the other topologies are older than this fault
+            kinds.add(FaultKind.LOSE_WRITES); // adding it to the other topologies would change their schedules
         }
         return kinds;
     }
 
-    /** The same with another seed. */
+    /** Returns a copy with another seed. */
     public DrillSettings withSeed(long other) {
         return new DrillSettings(topology, other, isStory, duration, faults, load, serverBin, endpoint, isDemo);
     }
 
-    /** The same for a longer or shorter time. */
+    /** Returns a copy with another duration. */
     public DrillSettings withDuration(Duration other) {
         return new DrillSettings(topology, seed, isStory, other, faults, load, serverBin, endpoint, isDemo);
     }
 
-    /** The same with other faults to draw from. */
+    /** Returns a copy with other faults to draw from. */
     public DrillSettings withFaults(Set<FaultKind> others) {
         return new DrillSettings(topology, seed, isStory, duration, others, load, serverBin, endpoint, isDemo);
     }
 
-    /** The same with more or less load. */
+    /** Returns a copy with another load. */
     public DrillSettings withLoad(Load other) {
         return new DrillSettings(topology, seed, isStory, duration, faults, other, serverBin, endpoint, isDemo);
     }
 
-    /** The same on other servers; null for the bundled ones. */
+    /** Returns a copy with another server binary; null for the bundled one. */
     public DrillSettings withServerBin(@Nullable Path other) {
         return new DrillSettings(topology, seed, isStory, duration, faults, load, other, endpoint, isDemo);
     }
 
-    /** The same behind another model of an endpoint. */
+    /** Returns a copy with another endpoint model. */
     public DrillSettings withEndpoint(DrillEndpoint other) {
         return new DrillSettings(topology, seed, isStory, duration, faults, load, serverBin, other, isDemo);
     }
 
-    static void require(boolean holds, String refusal) {
-        if (!holds) {
-            throw new IllegalArgumentException(refusal);
+    static void require(boolean condition, String message) {
+        if (!condition) {
+            throw new IllegalArgumentException(message);
         }
     }
 
@@ -250,15 +251,15 @@ public record DrillSettings(
         if (!isStory) {
             command.option("--seed", seed)
                     .option("--duration", duration)
-                    .option("--faults", Ids.list(faults), Ids.list(usualFaults(topology)));
+                    .option("--faults", EnumIds.list(faults), EnumIds.list(defaultFaults(topology)));
         }
         if (isDemo) {
             command.flag("--demo");
         }
-        Load usual = isDemo ? DEMO_LOAD : Load.USUAL;
-        return command.option("--threads", load.threads(), usual.threads())
-                .option("--rate", load.rate(), usual.rate())
-                .option("--timeout", load.timeout(), usual.timeout())
+        Load defaults = isDemo ? DEMO_LOAD : Load.USUAL;
+        return command.option("--threads", load.threads(), defaults.threads())
+                .option("--rate", load.rate(), defaults.rate())
+                .option("--timeout", load.timeout(), defaults.timeout())
                 .option("--server-bin", serverBin)
                 .toString();
     }

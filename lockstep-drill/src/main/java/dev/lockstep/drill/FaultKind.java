@@ -2,14 +2,15 @@ package dev.lockstep.drill;
 
 import dev.lockstep.drill.internal.faults.FaultTable;
 import dev.lockstep.drill.internal.faults.FaultTable.Trait;
-import dev.lockstep.drill.internal.report.Ids;
+import dev.lockstep.drill.internal.report.EnumIds;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * A kind of fault. Its id is its name in lower case with dashes, such as {@code kill-primary}.
+ * A kind of fault that a drill injects. Its id is its name in lower case with dashes, such as {@code kill-primary}. The <em>guard</em> is a
+ * start script that keeps a primary from returning empty and wiping its replicas.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
@@ -44,35 +45,35 @@ public enum FaultKind {
     UNGUARDED_EMPTY_PRIMARY("killed and started again without its data, and without the guard"),
     PAUSE_APP("frozen as by a garbage collection, then thawed");
 
-    private final String what;
+    private final String description;
 
-    FaultKind(String what) {
-        this.what = what;
+    FaultKind(String description) {
+        this.description = description;
     }
 
-    /** The name by which {@link #parse} knows it. */
+    /** The name that {@link #parse} accepts. */
     public String id() {
-        return Ids.of(this);
+        return EnumIds.of(this);
     }
 
     /** What happens to its target, in a few words. */
     public String what() {
-        return what;
+        return description;
     }
 
     /**
-     * Every fault of this kind of deployment, except those that must be named, such as the two about the guard. {@link #PAUSE_APP} is
-     * no fault of a deployment, and only a {@link Drill} has it.
+     * Every fault that applies to the topology, except those that must be selected by name, such as the two that test the guard.
+     * {@link #PAUSE_APP} is also left out: it targets the application, and only a {@link Drill} supports it.
      */
     public static Set<FaultKind> all(DrillSettings.Topology topology) {
-        Set<FaultKind> kinds = known(topology);
+        Set<FaultKind> kinds = applicableTo(topology);
         kinds.removeIf(kind -> FaultTable.of(kind).has(Trait.CLIENT_DRILL_ONLY));
         return kinds;
     }
 
-    private static Set<FaultKind> known(DrillSettings.Topology topology) {
+    private static Set<FaultKind> applicableTo(DrillSettings.Topology topology) {
         return Arrays.stream(values())
-                .filter(kind -> FaultTable.of(kind).fits(topology))
+                .filter(kind -> FaultTable.of(kind).appliesTo(topology))
                 .collect(Collectors.toCollection(() -> EnumSet.noneOf(FaultKind.class)));
     }
 
@@ -85,12 +86,12 @@ public enum FaultKind {
         if (list.strip().equals("all")) {
             return all(topology);
         }
-        Set<FaultKind> known = known(topology);
-        String advice = " of " + topology.withArticle() + ". Known are: all, "
-                + Ids.list(known).replace(",", ", ");
+        Set<FaultKind> known = applicableTo(topology);
+        String messageSuffix = " of " + topology.withArticle() + ". Known are: all, "
+                + EnumIds.list(known).replace(",", ", ");
         Set<FaultKind> kinds = EnumSet.noneOf(FaultKind.class);
         for (String id : list.split(",", -1)) {
-            kinds.add(Ids.parse(id.strip(), known, "Unknown fault '" + id.strip() + "'" + advice));
+            kinds.add(EnumIds.parse(id.strip(), known, "Unknown fault '" + id.strip() + "'" + messageSuffix));
         }
         return kinds;
     }

@@ -1,11 +1,11 @@
 package dev.lockstep.drill;
 
 /**
- * One fault as it happened. Times are nanoseconds since the first call.
+ * The time span of one injected fault. Times are nanoseconds since the drill's first call.
  *
- * @param target the server or link that the fault struck
- * @param shard the number of the struck shard, from 0; for moved slots, the shard that they left
- * @param fromNanos when it began
+ * @param target the affected server or link
+ * @param shard the index of the affected shard, from 0; for moved slots, the shard that they left
+ * @param fromNanos when the fault began
  * @param healedNanos when it was healed
  * @param settledNanos when the deployment had recovered: each shard had one primary, and its replicas were in sync
  */

@@ -3,20 +3,20 @@ package dev.lockstep.drill;
 import java.util.Map;
 
 /**
- * What a drill measured of one client, whatever its verdict. Times in nanoseconds.
+ * The statistics of one client in a drill, whatever its verdict. Times are in nanoseconds.
  *
  * @param calls all calls, failed ones included
- * @param failures calls that ended with an exception, by their reason
+ * @param failures calls that ended with an exception, by reason
  * @param unknownOutcomes failed calls that may have been applied
- * @param acknowledged INCR and RPUSH calls that were answered
- * @param lost how many of those are not in what the primary held after the last call
- * @param toldThere how many more INCR and RPUSH calls the client reported as lost than are gone, key by key
- * @param readsByReplica reads that a replica answered; -1 if they were not counted
- * @param told how often the client reported a rollback to a session
+ * @param acknowledged successful INCR and RPUSH calls
+ * @param lost how many of those were missing from the primary after the last call
+ * @param toldThere false loss reports: how many more INCR and RPUSH calls the client reported as lost than were lost, summed by key
+ * @param readsByReplica reads served by a replica; -1 if they were not counted
+ * @param told the number of rollbacks (losses of data that a session had seen) that the client reported
  * @param writes the latency and the longest stall of writes
  * @param reads the latency and the longest stall of reads
- * @param unconfirmed how many durable writes were executed, but ended with an exception because too few replicas held them yet; -1 if
- *     the client makes no durable writes. They are among {@code failures}
+ * @param unconfirmed durable writes that were executed, but ended with an exception because too few replicas held them yet; -1 if the
+ *     client makes no durable writes. They are included in {@code failures}
  */
 public record Figures(
         long calls,

@@ -3,10 +3,10 @@ package dev.lockstep.drill;
 import java.util.List;
 
 /**
- * The states of one data node during the drill.
+ * The states of one data node over the course of a drill, drawn as one lane of the report's timeline.
  *
  * @param name such as {@code node-1}, or {@code shard 1 node-1} where there are several shards
- * @param spans without gaps, in the order of time
+ * @param spans the states in time order, without gaps
  */
 public record NodeLane(String name, List<Span> spans) {
 

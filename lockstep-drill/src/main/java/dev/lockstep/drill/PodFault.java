@@ -1,8 +1,8 @@
 package dev.lockstep.drill;
 
 /**
- * A fault that struck one pod of a database drill alone. Times are nanoseconds since the first call.
+ * A fault injected into a single pod (application process) of a database drill. Times are nanoseconds since the drill's first call.
  *
- * @param pod its number, from 1
+ * @param pod the pod's number, from 1
  */
 public record PodFault(DatabaseFault kind, int pod, long fromNanos, long healedNanos) {}

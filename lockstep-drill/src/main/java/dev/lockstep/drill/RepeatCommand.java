@@ -1,7 +1,7 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.report.Ids;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.EnumIds;
+import dev.lockstep.drill.internal.report.Formats;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -12,12 +12,12 @@ final class RepeatCommand {
 
     /** Adds the option unless its value is null. */
     RepeatCommand option(String name, @Nullable Object value) {
-        return value == null ? this : flag(name + " " + text(value));
+        return value == null ? this : flag(name + " " + format(value));
     }
 
     /** Adds the option unless it has its default value. */
-    RepeatCommand option(String name, Object value, Object usual) {
-        return value.equals(usual) ? this : option(name, value);
+    RepeatCommand option(String name, Object value, Object defaultValue) {
+        return value.equals(defaultValue) ? this : option(name, value);
     }
 
     RepeatCommand flag(String name) {
@@ -25,11 +25,11 @@ final class RepeatCommand {
         return this;
     }
 
-    private static String text(Object value) {
+    private static String format(Object value) {
         if (value instanceof Duration duration) {
-            return Words.duration(duration);
+            return Formats.duration(duration);
         }
-        return value instanceof Enum<?> constant ? Ids.of(constant) : value.toString();
+        return value instanceof Enum<?> constant ? EnumIds.of(constant) : value.toString();
     }
 
     @Override

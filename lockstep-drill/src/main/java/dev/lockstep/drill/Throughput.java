@@ -5,14 +5,14 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Calls over time, in buckets of equal length.
+ * Call counts over the course of a drill, in time buckets of equal length. Each list has one count per bucket.
  *
  * @param bucketNanos the length of a bucket
- * @param reads successful reads that ended in each bucket
- * @param writes the same of writes, increments and appends
+ * @param reads successful reads that ended in the bucket
+ * @param writes successful writes, increments and appends
  * @param failed calls that ended with an exception
- * @param violations broken promises
- * @param unconfirmed how many of {@code failed} are writes as in {@link Figures#unconfirmed}
+ * @param violations violations of the client's guarantees
+ * @param unconfirmed how many of {@code failed} were durable writes that were executed, but that too few replicas confirmed in time
  */
 public record Throughput(
         long bucketNanos,

@@ -10,7 +10,7 @@ import java.util.List;
 public record Verdict(Kind kind, List<String> reasons) {
 
     /**
-     * As with Jepsen, not knowing is not passing.
+     * The three outcomes. As in Jepsen, an inconclusive run does not pass.
      *
      * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
      */

@@ -35,11 +35,11 @@ public final class VerdictTable {
         StringBuilder text = new StringBuilder(ClientTable.of(result).text());
         for (ClientResult client : result.clients()) {
             List<String> notes = new ArrayList<>(client.verdict().reasons());
-            notes.addAll(ClientTable.notJudged(client));
+            notes.addAll(ClientTable.uncheckedPromiseNotes(client));
             notes.forEach(note -> text.append("  " + client.name() + ": " + note + "\n"));
         }
         if (Headline.serversLostWrites(result)) {
-            text.append("\n" + Headline.of(result) + "\n" + Headline.WIPED + "\n");
+            text.append("\n" + Headline.of(result) + "\n" + Headline.EMPTY_PRIMARY_NOTE + "\n");
         }
         return text.toString();
     }

@@ -81,7 +81,7 @@ class DrillIT {
         assertThat(result.failovers()).isPositive();
         assertThat(lockstep.notJudged()).containsKey(Promise.LOSSES_REPORTED).doesNotContainKey(Promise.NO_LATE_WRITE);
         assertThat(lockstep.figures().lost()).isPositive();
-        assertThat(ClientTable.count(result.clients().get(1), Anomaly.LOSS_NOT_REPORTED))
+        assertThat(ClientTable.violationCount(result.clients().get(1), Anomaly.LOSS_NOT_REPORTED))
                 .isPositive();
     }
 
@@ -91,7 +91,7 @@ class DrillIT {
         DrillResult result = new Drill(DrillSettings.demo()).run();
 
         assertThat(result.verdict().kind()).as(VerdictTable.text(result)).isEqualTo(Verdict.Kind.VALID);
-        assertThat(ClientTable.count(result.clients().get(1), Anomaly.OWN_WRITE_NOT_READ))
+        assertThat(ClientTable.violationCount(result.clients().get(1), Anomaly.OWN_WRITE_NOT_READ))
                 .isPositive();
         assertThat(result.clients())
                 .hasSize(3)

@@ -23,10 +23,10 @@ public final class DatabasePair implements AutoCloseable {
 
     private static final Duration LAG = Duration.ofSeconds(2);
 
-    private final List<Runnable> ends = new ArrayList<>();
-    private final Address address;
-    /** The addresses that lead straight to the primary. */
-    private final List<Address> direct = new ArrayList<>();
+    private final List<Runnable> closeActions = new ArrayList<>();
+    private final TcpForwarder forwarder;
+    /** The forwarders that lead straight to the primary, without Pgpool-II. */
+    private final List<TcpForwarder> primaryForwarders = new ArrayList<>();
 
     private volatile LocalDatabase primary;
     private volatile LocalDatabase replica;
@@ -35,26 +35,27 @@ public final class DatabasePair implements AutoCloseable {
      * Runs a fault. Pgpool-II sleeps five seconds for each server that announces the end of a session, which would hide how soon an
      * application is back. So its connections are cut first.
      */
-    private Consumer<Runnable> strike = Runnable::run;
+    private Consumer<Runnable> faultRunner = Runnable::run;
 
     private DatabasePair(LocalDatabase first, LocalDatabase second) {
         primary = first;
         replica = second;
-        address = new Address(() -> primary.port());
-        direct.add(address);
-        port = address.port();
-        ends.addAll(List.of(address::close, second::close, first::close));
+        forwarder = new TcpForwarder(() -> primary.port());
+        primaryForwarders.add(forwarder);
+        port = forwarder.port();
+        closeActions.addAll(List.of(forwarder::close, second::close, first::close));
     }
 
     /** Starts two servers of PostgreSQL, with settings such as {@code max_connections=20}. */
     public static DatabasePair postgresql(String... settings) {
         PostgresServer first = new PostgresServer(null, List.of(settings));
-        return new DatabasePair(first, new PostgresServer(first, List.of(settings))).after(DatabasePair::start);
+        return new DatabasePair(first, new PostgresServer(first, List.of(settings))).initOrClose(DatabasePair::start);
     }
 
     /** Starts two servers of MariaDB or MySQL; see {@link LocalDatabase#of}. */
     public static DatabasePair of(Path program, String... options) {
-        return new DatabasePair(mysql(program, 1, options), mysql(program, 2, options)).after(DatabasePair::start);
+        return new DatabasePair(mysql(program, 1, options), mysql(program, 2, options))
+                .initOrClose(DatabasePair::start);
     }
 
     /**
@@ -68,16 +69,16 @@ public final class DatabasePair implements AutoCloseable {
             throw new IllegalArgumentException(program + " is no program, expected Pgpool-II."
                     + " Run `.ci/servers DIR pgpool-4`, and give the path that it prints.");
         }
-        return postgresql().after(pair -> pair.startPgpool(program, List.of(settings)));
+        return postgresql().initOrClose(pair -> pair.startPgpool(program, List.of(settings)));
     }
 
     private static LocalDatabase mysql(Path program, int id, String... options) {
-        List<String> all = new ArrayList<>(List.of("--server-id=" + id, "--log-bin=log", "--binlog-format=row"));
-        all.addAll(List.of(options));
-        return MysqlServer.at(program, all);
+        List<String> allOptions = new ArrayList<>(List.of("--server-id=" + id, "--log-bin=log", "--binlog-format=row"));
+        allOptions.addAll(List.of(options));
+        return MysqlServer.forBinary(program, allOptions);
     }
 
-    private DatabasePair after(Consumer<DatabasePair> step) {
+    private DatabasePair initOrClose(Consumer<DatabasePair> step) {
         try {
             step.accept(this);
             return this;
@@ -89,21 +90,21 @@ public final class DatabasePair implements AutoCloseable {
 
     private void start() {
         primary.install();
-        replica.home.run(List.of("cp", "-a", primary.home.file("data").toString(), "data"));
+        replica.workspace.run(List.of("cp", "-a", primary.workspace.file("data").toString(), "data"));
         primary.start();
         replica.follow(primary);
-        primary.create(DATABASE, USER);
+        primary.createDatabaseAndUser(DATABASE, USER);
         awaitReplica();
     }
 
     private void startPgpool(Path program, List<String> settings) {
-        Address ofReplica = new Address(() -> replica.port());
-        ends.add(0, ofReplica::close);
-        Home home = new Home("QUIT");
-        ends.add(0, home::close);
-        port = home.port();
-        strike = fault -> cutDuring(List.of(address, ofReplica), fault);
-        home.serve(Pgpool.command(program, home, address, ofReplica, settings), url());
+        TcpForwarder replicaForwarder = new TcpForwarder(() -> replica.port());
+        closeActions.add(0, replicaForwarder::close);
+        ServerWorkspace workspace = new ServerWorkspace("QUIT");
+        closeActions.add(0, workspace::close);
+        port = workspace.port();
+        faultRunner = fault -> disconnectDuring(List.of(forwarder, replicaForwarder), fault);
+        workspace.startServer(Pgpool.command(program, workspace, forwarder, replicaForwarder, settings), url());
     }
 
     /** The application's JDBC address, with its user. It never changes. */
@@ -113,12 +114,12 @@ public final class DatabasePair implements AutoCloseable {
 
     /** Opens another address for the application, with faults of its own. It ends with this pair. */
     public DatabaseRoute route() {
-        boolean pgpool = port != address.port();
-        DatabaseRoute route =
-                new DatabaseRoute(() -> pgpool ? port : primary.port(), own -> primary.url(own, DATABASE, USER));
-        ends.add(0, route.address::close);
+        boolean pgpool = port != forwarder.port();
+        DatabaseRoute route = new DatabaseRoute(
+                () -> pgpool ? port : primary.port(), routePort -> primary.url(routePort, DATABASE, USER));
+        closeActions.add(0, route.forwarder::close);
         if (!pgpool) {
-            direct.add(route.address);
+            primaryForwarders.add(route.forwarder);
         }
         return route;
     }
@@ -141,14 +142,14 @@ public final class DatabasePair implements AutoCloseable {
 
     /** Lets the replica apply all commits so far; later ones lag again. Fails if replication has stopped. */
     public void awaitReplica() {
-        replica.lag(Duration.ZERO);
-        replica.catchUp(primary);
-        replica.lag(LAG);
+        replica.setApplyDelay(Duration.ZERO);
+        replica.awaitCaughtUp(primary);
+        replica.setApplyDelay(LAG);
     }
 
     /** Ends all connections of the application, on both servers. */
     public void endConnections() {
-        strike.accept(() -> {
+        faultRunner.accept(() -> {
             replica.endConnections(USER);
             primary.endConnections(USER);
         });
@@ -165,42 +166,44 @@ public final class DatabasePair implements AutoCloseable {
      * MariaDB and MySQL keep the open connections to the old primary. PostgreSQL must restart to become a replica.
      */
     public void switchOver() {
-        LocalDatabase old = primary;
-        LocalDatabase next = replica;
-        next.lag(Duration.ZERO);
-        next.catchUp(old);
-        strike.accept(() -> {
-            old.handOver(next);
-            if (old.isMysql()) {
-                old.follow(next); // from now on, since open connections may commit there as soon as it is promoted
+        LocalDatabase oldPrimary = primary;
+        LocalDatabase newPrimary = replica;
+        newPrimary.setApplyDelay(Duration.ZERO);
+        newPrimary.awaitCaughtUp(oldPrimary);
+        faultRunner.accept(() -> {
+            oldPrimary.stopWritesAndDrain(newPrimary);
+            if (oldPrimary.isMysql()) {
+                oldPrimary.follow(
+                        newPrimary); // from now on, since open connections may commit there as soon as it is promoted
             }
-            next.takeOver();
-            Runnable turn = () -> {
-                if (!old.isMysql()) {
-                    old.follow(next);
+            newPrimary.takeOver();
+            Runnable swapRoles = () -> {
+                if (!oldPrimary.isMysql()) {
+                    oldPrimary.follow(newPrimary);
                 }
-                old.lag(LAG);
-                replica = old;
-                primary = next;
+                oldPrimary.setApplyDelay(LAG);
+                replica = oldPrimary;
+                primary = newPrimary;
             };
-            if (old.isMysql()) {
-                turn.run();
+            if (oldPrimary.isMysql()) {
+                swapRoles.run();
             } else {
-                cutDuring(direct, turn); // or new connections would reach the restarted old primary
+                disconnectDuring(
+                        primaryForwarders, swapRoles); // or new connections would reach the restarted old primary
             }
         });
     }
 
-    private static void cutDuring(List<Address> addresses, Runnable work) {
-        if (addresses.isEmpty()) {
+    private static void disconnectDuring(List<TcpForwarder> forwarders, Runnable work) {
+        if (forwarders.isEmpty()) {
             work.run();
         } else {
-            addresses.get(0).cutDuring(() -> cutDuring(addresses.subList(1, addresses.size()), work));
+            forwarders.get(0).disconnectDuring(() -> disconnectDuring(forwarders.subList(1, forwarders.size()), work));
         }
     }
 
     @Override
     public void close() {
-        ends.forEach(Runnable::run);
+        closeActions.forEach(Runnable::run);
     }
 }

@@ -3,22 +3,25 @@ package dev.lockstep.localdatabase;
 import java.util.function.IntFunction;
 import java.util.function.IntSupplier;
 
-/** The way of one process to a {@link DatabasePair}, with faults that no other process sees. Thread-safe. */
+/**
+ * A separate proxy address through which one process reaches a {@link DatabasePair}, so that network faults can affect that process alone.
+ * Thread-safe.
+ */
 public final class DatabaseRoute {
 
-    final Address address;
-    private final IntSupplier current;
+    final TcpForwarder forwarder;
+    private final IntSupplier currentPort;
     private final String url;
     /** The port that the route still leads to; 0 while it follows the primary. */
-    private volatile int stale;
+    private volatile int pinnedPort;
 
-    DatabaseRoute(IntSupplier current, IntFunction<String> urlOfPort) {
-        this.current = current;
-        address = new Address(() -> {
-            int port = stale;
-            return port == 0 ? current.getAsInt() : port;
+    DatabaseRoute(IntSupplier currentPort, IntFunction<String> urlOfPort) {
+        this.currentPort = currentPort;
+        forwarder = new TcpForwarder(() -> {
+            int port = pinnedPort;
+            return port == 0 ? currentPort.getAsInt() : port;
         });
-        url = urlOfPort.apply(address.port());
+        url = urlOfPort.apply(forwarder.port());
     }
 
     /** The JDBC address for this process, with the application's user. It never changes. */
@@ -28,21 +31,21 @@ public final class DatabaseRoute {
 
     /** Holds every byte until {@link #heal}. Connections stay open, and new ones are accepted. */
     public void cut() {
-        address.hold(true);
+        forwarder.setHeld(true);
     }
 
     /** Ends {@link #cut}: what was held arrives. */
     public void heal() {
-        address.hold(false);
+        forwarder.setHeld(false);
     }
 
     /** Keeps leading to the present primary after a switchover, as a cached DNS answer does. No effect behind Pgpool-II. */
     public void stay() {
-        stale = current.getAsInt();
+        pinnedPort = currentPort.getAsInt();
     }
 
     /** Ends {@link #stay}. Open connections stay where they are. */
     public void follow() {
-        stale = 0;
+        pinnedPort = 0;
     }
 }

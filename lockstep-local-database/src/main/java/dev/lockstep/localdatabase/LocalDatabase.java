@@ -5,30 +5,31 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * One database server on 127.0.0.1: the bundled PostgreSQL, or a given MariaDB or MySQL program.
+ * One database server for tests on 127.0.0.1: the bundled PostgreSQL, or a given MariaDB or MySQL binary.
  *
- * <p>A cache can follow its log. It leaves nothing behind when it is closed or this JVM dies. The caller brings the JDBC driver of MariaDB or MySQL. Commits
- * survive a crash of the server, but not of the machine. One thread at a time may cause faults.
+ * <p>Its replication log is enabled, so that a cache can follow it. It leaves nothing behind when it is closed or this JVM dies. The caller
+ * supplies the JDBC driver of MariaDB or MySQL. Commits survive a crash of the server, but not of the machine. One thread at a time may
+ * inject faults.
  */
 public abstract sealed class LocalDatabase implements AutoCloseable permits PostgresServer, MysqlServer {
 
-    final Home home;
+    final ServerWorkspace workspace;
 
-    LocalDatabase(Home home) {
-        this.home = home;
+    LocalDatabase(ServerWorkspace workspace) {
+        this.workspace = workspace;
     }
 
     /** Starts PostgreSQL, with settings such as {@code max_connections=20}. */
     public static LocalDatabase postgresql(String... settings) {
-        return started(new PostgresServer(null, List.of(settings)));
+        return installAndStart(new PostgresServer(null, List.of(settings)));
     }
 
     /** Starts MariaDB or MySQL, as {@code .ci/servers} unpacks them, with options such as {@code --log-bin}. */
     public static LocalDatabase of(Path program, String... options) {
-        return started(MysqlServer.at(program, List.of(options)));
+        return installAndStart(MysqlServer.forBinary(program, List.of(options)));
     }
 
-    private static LocalDatabase started(LocalDatabase server) {
+    private static LocalDatabase installAndStart(LocalDatabase server) {
         try {
             server.install();
             server.start();
@@ -46,7 +47,7 @@ public abstract sealed class LocalDatabase implements AutoCloseable permits Post
 
     /** Its port, which stays the same over restarts. */
     public int port() {
-        return home.port();
+        return workspace.port();
     }
 
     /** The JDBC address of one of its databases, for the user that may do everything. An empty name is always valid. */
@@ -96,30 +97,30 @@ public abstract sealed class LocalDatabase implements AutoCloseable permits Post
      * already, but other connections do not see it.
      */
     public void holdCommits(boolean hold) {
-        requireReplica(hold);
+        requireSynchronousReplica(hold);
     }
 
-    abstract void requireReplica(boolean required);
+    abstract void requireSynchronousReplica(boolean required);
 
     abstract String scheme();
 
-    /** Makes the folder {@code data}. */
+    /** Initializes the {@code data} folder. */
     abstract void install();
 
-    /** Makes a database, and a user that has all rights in it. On the server it may only read the log. */
-    abstract void create(String database, String user);
+    /** Creates a database, and a user with all privileges in it. Beyond that, the user may only read the replication log. */
+    abstract void createDatabaseAndUser(String database, String user);
 
     /** Makes a replica delay each commit by this much. */
-    abstract void lag(Duration lag);
+    abstract void setApplyDelay(Duration lag);
 
     /** Waits until a replica has applied what its primary has committed so far. */
-    abstract void catchUp(LocalDatabase primary);
+    abstract void awaitCaughtUp(LocalDatabase primary);
 
     /** Refuses further commits, and returns when the replica has got all earlier ones. */
-    abstract void handOver(LocalDatabase replica);
+    abstract void stopWritesAndDrain(LocalDatabase replica);
 
     @Override
     public void close() {
-        home.close();
+        workspace.close();
     }
 }

@@ -19,7 +19,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** MariaDB or MySQL, whichever its program is. */
+/** A local MariaDB or MySQL test server, depending on the given binary. */
 final class MysqlServer extends LocalDatabase {
 
     private static final int NO_SUCH_CONNECTION = 1094;
@@ -30,13 +30,13 @@ final class MysqlServer extends LocalDatabase {
     private @Nullable Process process;
 
     private MysqlServer(Path program, List<String> options, boolean mariaDb) {
-        super(new Home("KILL"));
+        super(new ServerWorkspace("KILL"));
         this.program = program;
         this.options = options;
         this.mariaDb = mariaDb;
     }
 
-    static MysqlServer at(Path program, List<String> options) {
+    static MysqlServer forBinary(Path program, List<String> options) {
         if (!Files.isExecutable(program) || !Files.isDirectory(program.resolveSibling("root"))) {
             throw new IllegalArgumentException(program + " is no server that .ci/servers has unpacked."
                     + " Run `.ci/servers DIR mariadb-10.11`, and give the path that it prints.");
@@ -62,18 +62,18 @@ final class MysqlServer extends LocalDatabase {
     void install() {
         try {
             if (mariaDb) {
-                Files.createDirectory(home.file("data"));
+                Files.createDirectory(workspace.file("data"));
                 StringBuilder sql = new StringBuilder("create database mysql;\nuse mysql;\n");
                 for (String script : List.of("system_tables", "performance_tables", "system_tables_data")) {
                     sql.append(
                             Files.readString(program.resolveSibling("root/usr/share/mysql/mysql_" + script + ".sql")));
                 }
-                home.run(
+                workspace.run(
                         command("--bootstrap"),
                         new ByteArrayInputStream(sql.toString().getBytes(UTF_8)));
             } else {
-                home.run(command("--initialize-insecure"));
-                Files.delete(home.file("data/auto.cnf")); // a copy of the data must get a UUID of its own
+                workspace.run(command("--initialize-insecure"));
+                Files.delete(workspace.file("data/auto.cnf")); // a copy of the data must get a UUID of its own
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -84,8 +84,9 @@ final class MysqlServer extends LocalDatabase {
         List<String> command = new ArrayList<>(List.of(
                 program.toString(),
                 "--user=" + System.getProperty("user.name"),
-                "--datadir=" + home.file("data"),
-                "--tmpdir=" + home.file(""), // at its start a server removes the temporary tables that it finds there
+                "--datadir=" + workspace.file("data"),
+                "--tmpdir="
+                        + workspace.file(""), // at its start a server removes the temporary tables that it finds there
                 "--innodb-flush-log-at-trx-commit=2",
                 "--sync-binlog=0"));
         if (mariaDb) {
@@ -100,29 +101,29 @@ final class MysqlServer extends LocalDatabase {
         List<String> command = command(
                 "--port=" + port(),
                 "--bind-address=127.0.0.1",
-                "--socket=" + home.file("socket"),
-                "--pid-file=" + home.file("pid"),
-                "--secure-file-priv=" + home.file(""), // Debian's MySQL has its default folder only if installed
+                "--socket=" + workspace.file("socket"),
+                "--pid-file=" + workspace.file("pid"),
+                "--secure-file-priv=" + workspace.file(""), // Debian's MySQL has its default folder only if installed
                 "--loose-mysqlx=OFF");
         if (mariaDb && options.stream().noneMatch(option -> option.contains("log-bin"))) { // as MySQL does by default
             command.addAll(List.of("--log-bin=log", "--binlog-format=row", "--log-bin-trust-function-creators"));
         }
         command.addAll(options);
-        process = home.serve(command, url(""));
+        process = workspace.startServer(command, url(""));
     }
 
     @Override
     public void stop() {
-        home.end(Objects.requireNonNull(process), "TERM");
+        workspace.terminate(Objects.requireNonNull(process), "TERM");
     }
 
     @Override
     public void crash() {
-        home.end(Objects.requireNonNull(process), "KILL");
+        workspace.terminate(Objects.requireNonNull(process), "KILL");
     }
 
     @Override
-    void create(String database, String user) {
+    void createDatabaseAndUser(String database, String user) {
         String account = user + "@localhost";
         run(
                 "create database " + database,
@@ -138,14 +139,14 @@ final class MysqlServer extends LocalDatabase {
                 "select id from information_schema.processlist where id <> connection_id() and user = '" + user + "'");
     }
 
-    private void kill(String what, String queryOfIds) {
+    private void kill(String killType, String idQuery) {
         try (Connection connection = DriverManager.getConnection(url(""));
                 Statement list = connection.createStatement();
                 Statement kill = connection.createStatement();
-                ResultSet ids = list.executeQuery(queryOfIds)) {
+                ResultSet ids = list.executeQuery(idQuery)) {
             while (ids.next()) {
                 try {
-                    kill.execute("kill " + what + " " + ids.getLong(1));
+                    kill.execute("kill " + killType + " " + ids.getLong(1));
                 } catch (SQLException e) {
                     if (e.getErrorCode() != NO_SUCH_CONNECTION) {
                         throw e;
@@ -153,7 +154,7 @@ final class MysqlServer extends LocalDatabase {
                 }
             }
         } catch (SQLException e) {
-            throw home.failure("Cannot kill a " + what, e);
+            throw workspace.failure("Cannot kill a " + killType, e);
         }
     }
 
@@ -163,9 +164,9 @@ final class MysqlServer extends LocalDatabase {
             start();
         }
         demote();
-        List<String> position = positionOf(primary);
+        List<String> position = binlogPosition(primary);
         run(
-                spelled("change master to master_host = '127.0.0.1', master_user = 'root', master_connect_retry = 1,"
+                toDialect("change master to master_host = '127.0.0.1', master_user = 'root', master_connect_retry = 1,"
                                         + " master_port = %d, master_log_file = '%s', master_log_pos = %s")
                                 .formatted(primary.port(), position.get(0), position.get(1))
                         + (mariaDb ? ", master_use_gtid = no" : ", get_source_public_key = 1"),
@@ -173,7 +174,7 @@ final class MysqlServer extends LocalDatabase {
     }
 
     /** File and offset of its binary log. */
-    private List<String> positionOf(LocalDatabase primary) {
+    private List<String> binlogPosition(LocalDatabase primary) {
         List<List<String>> status = primary.run(mariaDb ? "show master status" : "show binary log status");
         if (status.isEmpty()) {
             throw new IllegalArgumentException("The primary has no binary log. Start it with --log-bin.");
@@ -181,10 +182,10 @@ final class MysqlServer extends LocalDatabase {
         return status.get(0);
     }
 
-    private String spelled(String forMariaDb) {
+    private String toDialect(String mariaDbSql) {
         return mariaDb
-                ? forMariaDb
-                : forMariaDb
+                ? mariaDbSql
+                : mariaDbSql
                         .replace("change master", "change replication source")
                         .replace("master_", "source_");
     }
@@ -199,7 +200,7 @@ final class MysqlServer extends LocalDatabase {
         CompletableFuture<?> readOnly = CompletableFuture.runAsync(
                 () -> run("set global read_only = 1"), task -> new Thread(task, "lockstep-read-only").start());
         // Setting read_only waits for running statements, which may wait for rows of a transaction that it blocks.
-        home.await("read_only", () -> {
+        workspace.await("read_only", () -> {
             if (!readOnly.isDone()) {
                 kill(
                         "query",
@@ -213,7 +214,7 @@ final class MysqlServer extends LocalDatabase {
     }
 
     @Override
-    void requireReplica(boolean required) {
+    void requireSynchronousReplica(boolean required) {
         if (mariaDb) {
             run("set global rpl_semi_sync_master_wait_point = after_sync");
         } else if (run("show variables like 'rpl_semi_sync_source_enabled'").isEmpty()) {
@@ -224,22 +225,23 @@ final class MysqlServer extends LocalDatabase {
     }
 
     @Override
-    void lag(Duration lag) {
-        run("stop replica", spelled("change master to master_delay = " + lag.toSeconds()), "start replica");
+    void setApplyDelay(Duration lag) {
+        run("stop replica", toDialect("change master to master_delay = " + lag.toSeconds()), "start replica");
     }
 
     @Override
-    void catchUp(LocalDatabase primary) {
-        List<String> position = positionOf(primary);
-        String wait = spelled("select master_pos_wait('%s', %s, 60) >= 0").formatted(position.get(0), position.get(1));
-        if (!run(wait).get(0).get(0).equals("1")) {
-            throw home.failure("The replica has stopped, or has not reached " + position + " in 60 s", null);
+    void awaitCaughtUp(LocalDatabase primary) {
+        List<String> position = binlogPosition(primary);
+        String waitSql =
+                toDialect("select master_pos_wait('%s', %s, 60) >= 0").formatted(position.get(0), position.get(1));
+        if (!run(waitSql).get(0).get(0).equals("1")) {
+            throw workspace.failure("The replica has stopped, or has not reached " + position + " in 60 s", null);
         }
     }
 
     @Override
-    void handOver(LocalDatabase replica) {
+    void stopWritesAndDrain(LocalDatabase replica) {
         demote();
-        replica.catchUp(this);
+        replica.awaitCaughtUp(this);
     }
 }

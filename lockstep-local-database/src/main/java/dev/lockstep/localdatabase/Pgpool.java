@@ -3,12 +3,20 @@ package dev.lockstep.localdatabase;
 import java.nio.file.Path;
 import java.util.List;
 
-/** How Pgpool-II is started in front of two addresses that follow the roles, so that it needs no failover of its own. */
+/**
+ * Builds the configuration and command line of Pgpool-II. Its backends are two forwarders that always lead to the current primary and
+ * replica, so it needs no failover of its own.
+ */
 final class Pgpool {
 
     private Pgpool() {}
 
-    static List<String> command(Path program, Home home, Address primary, Address replica, List<String> settings) {
+    static List<String> command(
+            Path program,
+            ServerWorkspace workspace,
+            TcpForwarder primary,
+            TcpForwarder replica,
+            List<String> settings) {
         String configuration = """
                 backend_clustering_mode = 'streaming_replication'
                 listen_addresses = '127.0.0.1'
@@ -39,12 +47,12 @@ final class Pgpool {
                 connection_cache = off
                 serialize_accept = on
                 child_life_time = 0
-                """.formatted(home.file(""), home.port(), primary.port(), replica.port());
+                """.formatted(workspace.file(""), workspace.port(), primary.port(), replica.port());
         return List.of(
                 program.toAbsolutePath().toString(),
                 "--dont-detach",
-                "--config-file=" + home.write("pgpool.conf", configuration + String.join("\n", settings) + "\n"),
-                "--pcp-file=" + home.write("pcp.conf", ""),
-                "--hba-file=" + home.write("pool_hba.conf", ""));
+                "--config-file=" + workspace.write("pgpool.conf", configuration + String.join("\n", settings) + "\n"),
+                "--pcp-file=" + workspace.write("pcp.conf", ""),
+                "--hba-file=" + workspace.write("pool_hba.conf", ""));
     }
 }

@@ -8,7 +8,7 @@ import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Statements on a connection that is opened for them. */
+/** Runs SQL statements on a new JDBC connection each time. */
 final class Sql {
 
     private Sql() {}

@@ -36,7 +36,7 @@ class DatabasePairIT {
     void eachFaultHitsOpenConnectionsAndLosesNoCommit() throws SQLException {
         Path folder;
         try (DatabasePair pair = start()) {
-            folder = pair.primary().home.file("");
+            folder = pair.primary().workspace.file("");
             pair.run("create table item (id int primary key)");
             List<Runnable> faults =
                     List.of(pair::switchOver, pair::endConnections, pair::restart, pair::switchOver, pair::switchOver);

@@ -13,7 +13,7 @@ class PostgresServerTest {
     /** Finds the programs, and dies as by SIGKILL: without its shutdown hooks. */
     static final class Killed {
         public static void main(String... none) throws IOException {
-            PostgresServer.openPrograms().close();
+            PostgresServer.openBinariesArchive().close();
             Runtime.getRuntime().halt(0);
         }
     }

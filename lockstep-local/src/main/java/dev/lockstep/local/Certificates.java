@@ -28,45 +28,47 @@ import javax.net.ssl.TrustManagerFactory;
  * The certificates of one deployment. An authority signs one server certificate for 127.0.0.1 and localhost, and its key is then
  * discarded. The servers get PEM files, and this JVM gets a socket factory.
  */
-record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory sockets) {
-    private static final Duration VALID = Duration.ofDays(365);
+record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory socketFactory) {
+    private static final Duration VALIDITY = Duration.ofDays(365);
     private static final byte[] ECDSA_WITH_SHA256 = Der.sequence(Der.oid("2a8648ce3d040302"));
 
     /** Creates new certificates in this folder, which must not exist. */
-    static Certificates in(Path folder) {
+    static Certificates createIn(Path folder) {
         try {
-            KeyPair authority = keys();
-            KeyPair server = keys();
-            byte[] ca = certificate("lockstep-local authority", authority, authority.getPrivate(), forAuthority());
-            byte[] cert = certificate("lockstep-local server", server, authority.getPrivate(), forServer());
+            KeyPair authority = generateKeyPair();
+            KeyPair server = generateKeyPair();
+            byte[] ca =
+                    certificate("lockstep-local authority", authority, authority.getPrivate(), authorityExtensions());
+            byte[] cert = certificate("lockstep-local server", server, authority.getPrivate(), serverExtensions());
             Files.createDirectory(folder);
             return new Certificates(
-                    pem(folder.resolve("ca.crt"), "CERTIFICATE", ca),
-                    pem(folder.resolve("server.crt"), "CERTIFICATE", cert),
-                    pem(
+                    writePem(folder.resolve("ca.crt"), "CERTIFICATE", ca),
+                    writePem(folder.resolve("server.crt"), "CERTIFICATE", cert),
+                    writePem(
                             folder.resolve("server.key"),
                             "PRIVATE KEY",
                             server.getPrivate().getEncoded()),
-                    trusting(ca));
+                    socketFactoryTrusting(ca));
         } catch (GeneralSecurityException | IOException e) {
             throw new LocalRedisException("Cannot make certificates in " + folder, e);
         }
     }
 
-    private static KeyPair keys() throws GeneralSecurityException {
+    private static KeyPair generateKeyPair() throws GeneralSecurityException {
         KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
         generator.initialize(new ECGenParameterSpec("secp256r1"));
         return generator.generateKeyPair();
     }
 
-    private static byte[] forAuthority() {
-        byte[] mayCertify = Der.sequence(Der.oid("551d13"), Der.trueValue(), Der.octets(Der.sequence(Der.trueValue())));
-        byte[] signsCertificates =
-                Der.sequence(Der.oid("551d0f"), Der.trueValue(), Der.octets(Der.bits(new byte[] {0x04}, 2)));
-        return Der.sequence(mayCertify, signsCertificates);
+    private static byte[] authorityExtensions() {
+        byte[] basicConstraints =
+                Der.sequence(Der.oid("551d13"), Der.trueValue(), Der.octets(Der.sequence(Der.trueValue())));
+        byte[] keyUsage = Der.sequence(Der.oid("551d0f"), Der.trueValue(), Der.octets(Der.bits(new byte[] {0x04}, 2)));
+        return Der.sequence(basicConstraints, keyUsage);
     }
 
-    private static byte[] forServer() {
+    /** The subject alternative names: an IP address and a DNS name. */
+    private static byte[] serverExtensions() {
         byte[] address = Der.value(0x87, new byte[] {127, 0, 0, 1});
         byte[] name = Der.value(0x82, "localhost".getBytes(US_ASCII));
         return Der.sequence(Der.sequence(Der.oid("551d11"), Der.octets(Der.sequence(address, name))));
@@ -81,7 +83,7 @@ record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory s
                 Der.integer(new BigInteger(120, new SecureRandom()).setBit(120)),
                 ECDSA_WITH_SHA256,
                 Der.commonName("lockstep-local authority"),
-                Der.sequence(Der.utcTime(now.minus(Duration.ofDays(1))), Der.utcTime(now.plus(VALID))),
+                Der.sequence(Der.utcTime(now.minus(Duration.ofDays(1))), Der.utcTime(now.plus(VALIDITY))),
                 Der.commonName(subject),
                 keys.getPublic().getEncoded(),
                 Der.value(0xa3, extensions));
@@ -91,13 +93,13 @@ record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory s
         return Der.sequence(content, ECDSA_WITH_SHA256, Der.bits(signature.sign(), 0));
     }
 
-    private static Path pem(Path file, String kind, byte[] content) throws IOException {
+    private static Path writePem(Path file, String kind, byte[] content) throws IOException {
         Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
         String body = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(content);
         return Files.writeString(file, "-----BEGIN " + kind + "-----\n" + body + "\n-----END " + kind + "-----\n");
     }
 
-    private static SSLSocketFactory trusting(byte[] ca) throws GeneralSecurityException, IOException {
+    private static SSLSocketFactory socketFactoryTrusting(byte[] ca) throws GeneralSecurityException, IOException {
         KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
         trusted.load(null, null);
         trusted.setCertificateEntry(

@@ -15,11 +15,11 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Forms a cluster from nodes, and reads each node's view of the others. */
+/** Forms a Redis Cluster from local test servers, and queries its state. A node's <em>view</em> is its parsed {@code CLUSTER NODES}. */
 final class Cluster {
     static final int SLOTS = 16_384;
 
-    private static final Duration PROBE_BOUND = Duration.ofMillis(500);
+    private static final Duration PROBE_TIMEOUT = Duration.ofMillis(500);
 
     private final List<LocalServer> nodes;
     private final Map<LocalServer, String> ids = new ConcurrentHashMap<>();
@@ -36,13 +36,13 @@ final class Cluster {
 
     /** Forms one cluster of all nodes, in which these primaries share the slots evenly, as with redis-cli. */
     void form(List<LocalServer> primaries, Deadline deadline) {
-        double each = (double) SLOTS / primaries.size();
+        double slotsPerPrimary = (double) SLOTS / primaries.size();
         int first = 0;
         for (int i = 0; i < primaries.size(); i++) {
-            int last = i == primaries.size() - 1 ? SLOTS - 1 : (int) Math.round((i + 1) * each - 1);
-            List<String> claim = new ArrayList<>(List.of("CLUSTER", "ADDSLOTS"));
-            IntStream.rangeClosed(first, last).forEach(slot -> claim.add("" + slot));
-            primaries.get(i).command(claim.toArray(String[]::new));
+            int last = i == primaries.size() - 1 ? SLOTS - 1 : (int) Math.round((i + 1) * slotsPerPrimary - 1);
+            List<String> addSlotsCommand = new ArrayList<>(List.of("CLUSTER", "ADDSLOTS"));
+            IntStream.rangeClosed(first, last).forEach(slot -> addSlotsCommand.add("" + slot));
+            primaries.get(i).command(addSlotsCommand.toArray(String[]::new));
             // Start with different epochs, or the nodes would first have to resolve their collisions.
             primaries.get(i).command("CLUSTER", "SET-CONFIG-EPOCH", "" + (i + 1));
             first = last + 1;
@@ -51,17 +51,17 @@ final class Cluster {
             meet(node, nodes.get(0));
         }
         for (LocalServer node : nodes) {
-            await(deadline, node + " does not know all other nodes", node, () -> knowsAll(view(node)));
+            await(deadline, node + " does not know all other nodes", node, () -> seesAllNodesHealthy(view(node)));
         }
     }
 
-    private boolean knowsAll(List<ClusterNode> view) {
-        return view.size() == nodes.size() && view.stream().allMatch(ClusterNode::isWell);
+    private boolean seesAllNodesHealthy(List<ClusterNode> view) {
+        return view.size() == nodes.size() && view.stream().allMatch(ClusterNode::isHealthy);
     }
 
     private static void meet(LocalServer node, LocalServer other) {
         Ports ports = other.spec().ports();
-        node.command("CLUSTER", "MEET", other.host(), "" + ports.told(), "" + ports.toldBus());
+        node.command("CLUSTER", "MEET", other.host(), "" + ports.announced(), "" + ports.announcedBus());
     }
 
     /** Lets a new node join, still without slots. Returns when it and all others that answer know each other. */
@@ -74,7 +74,8 @@ final class Cluster {
                     deadline,
                     other + " and " + node + " do not know each other",
                     node,
-                    () -> seenBy(other, n -> isWell(n, node)) && seenBy(node, n -> isWell(n, other)));
+                    () -> viewContains(other, n -> isHealthyEntryOf(n, node))
+                            && viewContains(node, n -> isHealthyEntryOf(n, other)));
         }
     }
 
@@ -94,8 +95,8 @@ final class Cluster {
         return "ok".equals(info(node).get("cluster_state"));
     }
 
-    private boolean isWell(ClusterNode seen, LocalServer node) {
-        return seen.id().equals(id(node)) && seen.isWell();
+    private boolean isHealthyEntryOf(ClusterNode entry, LocalServer node) {
+        return entry.id().equals(id(node)) && entry.isHealthy();
     }
 
     /** Makes a node that has joined a replica. Returns when all nodes that answer see that. */
@@ -106,12 +107,12 @@ final class Cluster {
                     deadline,
                     node + " does not see " + replica + " follow " + primary,
                     node,
-                    () -> seenBy(node, n -> n.id().equals(id(replica)) && n.follows(id(primary))));
+                    () -> viewContains(node, n -> n.id().equals(id(replica)) && n.follows(id(primary))));
         }
     }
 
-    /** Waits until every node says that all nodes are well, and all slots served. */
-    void awaitWhole(Deadline deadline) {
+    /** Waits until every node reports all nodes as healthy, and all slots as served. */
+    void awaitHealthy(Deadline deadline) {
         for (LocalServer node : nodes) {
             await(
                     deadline,
@@ -119,27 +120,27 @@ final class Cluster {
                     node,
                     () -> isServing(node)
                             && ("" + SLOTS).equals(info(node).get("cluster_slots_ok"))
-                            && knowsAll(view(node)));
+                            && seesAllNodesHealthy(view(node)));
         }
     }
 
     /** Makes every living node forget a dead one that was taken off the list. */
-    void forget(LocalServer gone, Deadline deadline) {
-        String id = id(gone);
+    void forget(LocalServer removed, Deadline deadline) {
+        String id = id(removed);
         for (LocalServer node : nodes) {
             if (node.isAlive()) {
-                await(deadline, node + " does not forget " + gone, node, () -> forgets(node, id));
+                await(deadline, node + " does not forget " + removed, node, () -> tryForget(node, id));
             }
         }
     }
 
-    private boolean forgets(LocalServer node, String id) {
+    private boolean tryForget(LocalServer node, String id) {
         List<ClusterNode> view = view(node);
         if (view.stream().noneMatch(n -> n.id().equals(id))) {
             return !view.isEmpty() || !node.isAlive();
         }
         try {
-            node.command(PROBE_BOUND, "CLUSTER", "FORGET", id);
+            node.command(PROBE_TIMEOUT, "CLUSTER", "FORGET", id);
             return true;
         } catch (LocalRedisException e) {
             return false; // the node is frozen, or another node has informed it meanwhile: check again
@@ -160,7 +161,7 @@ final class Cluster {
     }
 
     /** Whether any answering node sees that this node owns slots or has a replica. */
-    boolean isNeeded(LocalServer node) {
+    boolean hasSlotsOrReplicas(LocalServer node) {
         String id = id(node);
         return views().values().stream()
                 .flatMap(List::stream)
@@ -183,14 +184,14 @@ final class Cluster {
         SortedMap<Integer, LocalServer> owners = new TreeMap<>();
         long[] epochs = new long[SLOTS];
         for (List<ClusterNode> view : views.values()) {
-            for (ClusterNode said : view) {
-                LocalServer node = byPort(said.port());
-                if (node != null && (said.isMyself() || !views.containsKey(node))) {
-                    BitSet slots = said.slots();
+            for (ClusterNode entry : view) {
+                LocalServer node = byPort(entry.port());
+                if (node != null && (entry.isMyself() || !views.containsKey(node))) {
+                    BitSet slots = entry.slots();
                     for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
-                        if (!owners.containsKey(slot) || said.epoch() > epochs[slot]) {
+                        if (!owners.containsKey(slot) || entry.epoch() > epochs[slot]) {
                             owners.put(slot, node);
-                            epochs[slot] = said.epoch();
+                            epochs[slot] = entry.epoch();
                         }
                     }
                 }
@@ -200,9 +201,9 @@ final class Cluster {
     }
 
     /** The slots that every answering node assigns to this owner, and that no node is still moving. */
-    BitSet settledAt(LocalServer owner) {
-        BitSet settled = new BitSet(SLOTS);
-        settled.set(0, SLOTS);
+    BitSet stableSlotsOf(LocalServer owner) {
+        BitSet stable = new BitSet(SLOTS);
+        stable.set(0, SLOTS);
         Map<LocalServer, List<ClusterNode>> views = views();
         for (List<ClusterNode> view : views.values()) {
             BitSet owned = new BitSet(SLOTS);
@@ -210,45 +211,45 @@ final class Cluster {
                 if (node.id().equals(id(owner))) {
                     owned.or(node.slots());
                 }
-                settled.andNot(node.moving());
+                stable.andNot(node.moving());
             }
-            settled.and(owned);
+            stable.and(owned);
         }
-        return views.isEmpty() ? new BitSet() : settled;
+        return views.isEmpty() ? new BitSet() : stable;
     }
 
-    /** Whether every answering node except {@code aside} assigns the slot to this owner. */
-    boolean isHeard(int slot, LocalServer owner, LocalServer aside) {
+    /** Whether every responding node except {@code excluded} assigns the slot to this owner. */
+    boolean isOwnerPropagated(int slot, LocalServer owner, LocalServer excluded) {
         Map<LocalServer, List<ClusterNode>> views = views();
-        views.remove(aside);
+        views.remove(excluded);
         return views.values().stream()
                 .allMatch(view -> view.stream()
-                        .anyMatch(said ->
-                                said.id().equals(id(owner)) && said.slots().get(slot)));
+                        .anyMatch(entry ->
+                                entry.id().equals(id(owner)) && entry.slots().get(slot)));
     }
 
     /** The slots that this node reports as its own. */
     static BitSet ownedBy(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
-        return ownWord(node, views, ClusterNode::slots);
+        return selfReportedSlots(node, views, ClusterNode::slots);
     }
 
     /** The slots that this node reports as importing or migrating. */
-    static BitSet movedBy(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
-        return ownWord(node, views, ClusterNode::moving);
+    static BitSet movingSlotsOf(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
+        return selfReportedSlots(node, views, ClusterNode::moving);
     }
 
-    private static BitSet ownWord(
-            LocalServer node, Map<LocalServer, List<ClusterNode>> views, Function<ClusterNode, BitSet> which) {
+    private static BitSet selfReportedSlots(
+            LocalServer node, Map<LocalServer, List<ClusterNode>> views, Function<ClusterNode, BitSet> slotsOf) {
         return views.getOrDefault(node, List.of()).stream()
                 .filter(ClusterNode::isMyself)
-                .map(which)
+                .map(slotsOf)
                 .findFirst()
                 .orElseGet(BitSet::new);
     }
 
     /** Whether this node says that it is a primary. */
     static boolean isPrimary(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
-        return views.getOrDefault(node, List.of()).stream().anyMatch(said -> said.isMyself() && said.isPrimary());
+        return views.getOrDefault(node, List.of()).stream().anyMatch(entry -> entry.isMyself() && entry.isPrimary());
     }
 
     private @Nullable LocalServer byPort(int port) {
@@ -267,14 +268,14 @@ final class Cluster {
         return views;
     }
 
-    private static boolean seenBy(LocalServer node, Predicate<ClusterNode> what) {
-        return view(node).stream().anyMatch(what);
+    private static boolean viewContains(LocalServer node, Predicate<ClusterNode> predicate) {
+        return view(node).stream().anyMatch(predicate);
     }
 
     /** This node's view; empty if it does not answer promptly. */
     private static List<ClusterNode> view(LocalServer node) {
         try {
-            return ClusterNode.parseAll(String.valueOf(node.command(PROBE_BOUND, "CLUSTER", "NODES")));
+            return ClusterNode.parseAll(String.valueOf(node.command(PROBE_TIMEOUT, "CLUSTER", "NODES")));
         } catch (LocalRedisException e) {
             return List.of();
         }
@@ -282,15 +283,15 @@ final class Cluster {
 
     private static Map<String, String> info(LocalServer node) {
         try {
-            return LocalServer.fields(String.valueOf(node.command(PROBE_BOUND, "CLUSTER", "INFO")));
+            return LocalServer.parseFields(String.valueOf(node.command(PROBE_TIMEOUT, "CLUSTER", "INFO")));
         } catch (LocalRedisException e) {
             return Map.of();
         }
     }
 
-    private static void await(Deadline deadline, String problem, LocalServer node, BooleanSupplier done) {
+    private static void await(Deadline deadline, String timeoutMessage, LocalServer node, BooleanSupplier done) {
         if (!deadline.await(done)) {
-            throw new LocalRedisException(problem + " within " + deadline.within() + ". It says:\n" + view(node)
+            throw new LocalRedisException(timeoutMessage + " within " + deadline.timeout() + ". It says:\n" + view(node)
                     + "\nThe last lines of its log:\n" + node.logTail(20));
         }
     }

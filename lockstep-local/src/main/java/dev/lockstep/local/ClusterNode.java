@@ -23,7 +23,7 @@ record ClusterNode(
         BitSet slots,
         BitSet moving) {
 
-    private static final int SLOTS_FROM = 8;
+    private static final int FIRST_SLOT_FIELD = 8;
 
     static List<ClusterNode> parseAll(String text) {
         return text.lines()
@@ -33,29 +33,30 @@ record ClusterNode(
     }
 
     private static ClusterNode parse(String line) {
-        String[] words = line.split(" ", -1);
-        if (words.length < SLOTS_FROM) {
+        // id address flags primary ping-sent pong-received epoch link-state slot...
+        String[] fields = line.split(" ", -1);
+        if (fields.length < FIRST_SLOT_FIELD) {
             throw new LocalRedisException("Expected a line of CLUSTER NODES with 8 or more words, got: " + line);
         }
         // host:port@busport[,hostname[,name=value…]]
-        String address = words[1].split(",", 2)[0].split("@", 2)[0];
+        String address = fields[1].split(",", 2)[0].split("@", 2)[0];
         BitSet slots = new BitSet(Cluster.SLOTS);
         BitSet moving = new BitSet(Cluster.SLOTS);
-        for (int i = SLOTS_FROM; i < words.length; i++) {
-            if (words[i].startsWith("[")) {
-                moving.set(Integer.parseInt(words[i].substring(1, words[i].indexOf('-'))));
+        for (int i = FIRST_SLOT_FIELD; i < fields.length; i++) {
+            if (fields[i].startsWith("[")) {
+                moving.set(Integer.parseInt(fields[i].substring(1, fields[i].indexOf('-'))));
             } else {
-                String[] ends = words[i].split("-", 2);
-                slots.set(Integer.parseInt(ends[0]), Integer.parseInt(ends[ends.length - 1]) + 1);
+                String[] range = fields[i].split("-", 2);
+                slots.set(Integer.parseInt(range[0]), Integer.parseInt(range[range.length - 1]) + 1);
             }
         }
         return new ClusterNode(
-                words[0],
+                fields[0],
                 Integer.parseInt(address.substring(address.lastIndexOf(':') + 1)),
-                Set.of(words[2].split(",")),
-                words[3],
-                Long.parseLong(words[6]),
-                words[7].equals("connected"),
+                Set.of(fields[2].split(",")),
+                fields[3],
+                Long.parseLong(fields[6]),
+                fields[7].equals("connected"),
                 slots,
                 moving);
     }
@@ -73,7 +74,7 @@ record ClusterNode(
     }
 
     /** Whether the reporting node has met this node, and does not consider it failed. */
-    boolean isWell() {
+    boolean isHealthy() {
         return linked && flags.stream().noneMatch(Set.of("handshake", "noaddr", "fail", "fail?")::contains);
     }
 }

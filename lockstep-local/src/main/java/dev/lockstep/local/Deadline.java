@@ -3,38 +3,38 @@ package dev.lockstep.local;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
-/** A moment after which waiting for a condition has failed. */
+/** A point in time until which a condition is polled. */
 final class Deadline {
-    private static final long POLL_MILLIS = 5;
+    private static final long POLL_INTERVAL_MILLIS = 5;
 
-    private final Duration within;
+    private final Duration timeout;
     private final long endNanos;
 
-    private Deadline(Duration within) {
-        this.within = within;
-        this.endNanos = System.nanoTime() + within.toNanos();
+    private Deadline(Duration timeout) {
+        this.timeout = timeout;
+        this.endNanos = System.nanoTime() + timeout.toNanos();
     }
 
-    static Deadline in(Duration within) {
-        return new Deadline(within);
+    static Deadline after(Duration timeout) {
+        return new Deadline(timeout);
     }
 
-    boolean isOver() {
+    boolean isExpired() {
         return System.nanoTime() - endNanos >= 0;
     }
 
-    Duration within() {
-        return within;
+    Duration timeout() {
+        return timeout;
     }
 
     /** Polls until the condition holds; false when the time is over first. */
     boolean await(BooleanSupplier condition) {
         while (!condition.getAsBoolean()) {
-            if (isOver()) {
+            if (isExpired()) {
                 return false;
             }
             try {
-                Thread.sleep(POLL_MILLIS);
+                Thread.sleep(POLL_INTERVAL_MILLIS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new LocalRedisException("Interrupted while waiting for a server", e);

@@ -39,7 +39,7 @@ final class EmbeddedBinary {
      */
     static synchronized @Nullable Path path() {
         if (unpacked == null || !Files.isExecutable(unpacked)) {
-            unpacked = unpack(folders());
+            unpacked = unpack(candidateFolders());
         }
         return unpacked;
     }
@@ -57,43 +57,43 @@ final class EmbeddedBinary {
                 };
     }
 
-    private static List<Path> folders() {
+    private static List<Path> candidateFolders() {
         String xdg = System.getenv().getOrDefault("XDG_CACHE_HOME", "");
         Path cache = xdg.isEmpty() ? Path.of(System.getProperty("user.home", ""), ".cache") : Path.of(xdg);
         Path temporary = Path.of(System.getProperty("java.io.tmpdir"), "lockstep-" + System.getProperty("user.name"));
         return Stream.of(cache, temporary)
                 .filter(Path::isAbsolute) // a user without a home has "?"
-                .map(place -> place.resolve("lockstep"))
+                .map(parent -> parent.resolve("lockstep"))
                 .toList();
     }
 
     /** Unpacks the server into the first of these folders from which it may be run. */
     static @Nullable Path unpack(List<Path> folders) {
-        byte[] content = content();
+        byte[] content = readResource();
         if (content == null) {
             return null;
         }
         String name = "redis-server-" + sha256(content).substring(0, 16);
-        StringBuilder refusals = new StringBuilder();
+        StringBuilder failures = new StringBuilder();
         for (Path folder : folders) {
             try {
                 Files.createDirectories(folder, ownerOnly());
-                mustBeOursAlone(folder);
+                requirePrivateFolder(folder);
                 return unpack(content, folder.resolve(name));
             } catch (IOException e) {
                 // Some exceptions have only a file name as their message.
-                refusals.append("\n  ").append(folder).append(": ").append(e.getMessage());
-                refusals.append(
+                failures.append("\n  ").append(folder).append(": ").append(e.getMessage());
+                failures.append(
                         e instanceof FileSystemException ? " (" + e.getClass().getSimpleName() + ")" : "");
             }
         }
         throw new LocalRedisException(
-                "The redis-server that comes along can be run from none of these folders:" + refusals
+                "The redis-server that comes along can be run from none of these folders:" + failures
                         + "\nLet the environment variable XDG_CACHE_HOME name a folder of yours from which programs may be run, or"
                         + " name an installed redis-server or valkey-server with serverBin (--server-bin).");
     }
 
-    private static byte @Nullable [] content() {
+    private static byte @Nullable [] readResource() {
         try (InputStream in = EmbeddedBinary.class.getResourceAsStream(RESOURCE)) {
             return in == null ? null : in.readAllBytes();
         } catch (IOException e) {
@@ -106,16 +106,16 @@ final class EmbeddedBinary {
             return file;
         }
         // Another JVM may do the same now: each writes its own file, and the rename is atomic.
-        Path part = Files.createTempFile(file.getParent(), "part-", null);
+        Path tempFile = Files.createTempFile(file.getParent(), "part-", null);
         try {
-            Files.write(part, content);
-            Files.setPosixFilePermissions(part, PosixFilePermissions.fromString("rwx------"));
-            if (!Files.isExecutable(part)) {
+            Files.write(tempFile, content);
+            Files.setPosixFilePermissions(tempFile, PosixFilePermissions.fromString("rwx------"));
+            if (!Files.isExecutable(tempFile)) {
                 throw new IOException("no program may be run from there; it is mounted noexec");
             }
-            return Files.move(part, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            return Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         } finally {
-            Files.deleteIfExists(part);
+            Files.deleteIfExists(tempFile);
         }
     }
 
@@ -124,17 +124,17 @@ final class EmbeddedBinary {
     }
 
     /** Compares the folder's owner with that of a new file, because a user id may have no name. */
-    private static void mustBeOursAlone(Path folder) throws IOException {
-        Path ours = Files.createTempFile(folder, "part-", null);
+    private static void requirePrivateFolder(Path folder) throws IOException {
+        Path probeFile = Files.createTempFile(folder, "part-", null);
         try {
             Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(folder);
-            if (!Files.getOwner(ours).equals(Files.getOwner(folder))
+            if (!Files.getOwner(probeFile).equals(Files.getOwner(folder))
                     || permissions.contains(PosixFilePermission.GROUP_WRITE)
                     || permissions.contains(PosixFilePermission.OTHERS_WRITE)) {
                 throw new IOException("others may write there");
             }
         } finally {
-            Files.delete(ours);
+            Files.delete(probeFile);
         }
     }
 

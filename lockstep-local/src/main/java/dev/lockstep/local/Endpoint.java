@@ -13,12 +13,12 @@ import org.jspecify.annotations.Nullable;
 record Endpoint(int port, @Nullable Login login, @Nullable SSLSocketFactory tls) {
 
     RespConnection connect(Duration timeout) throws IOException {
-        int millis = Math.toIntExact(timeout.toMillis());
+        int timeoutMillis = Math.toIntExact(timeout.toMillis());
         Socket socket = new Socket();
         try {
-            socket.connect(PortLease.loopback(port), millis);
+            socket.connect(PortLease.loopback(port), timeoutMillis);
             socket.setTcpNoDelay(true);
-            socket.setSoTimeout(millis);
+            socket.setSoTimeout(timeoutMillis);
             if (tls != null) {
                 SSLSocket secured = (SSLSocket) tls.createSocket(socket, "127.0.0.1", port, true);
                 secured.startHandshake();
@@ -27,7 +27,7 @@ record Endpoint(int port, @Nullable Login login, @Nullable SSLSocketFactory tls)
             RespConnection connection = new RespConnection(socket);
             if (login != null) {
                 List<String> auth = new ArrayList<>(List.of("AUTH"));
-                auth.addAll(login.words());
+                auth.addAll(login.authArguments());
                 connection.call(auth.toArray(String[]::new));
             }
             return connection;

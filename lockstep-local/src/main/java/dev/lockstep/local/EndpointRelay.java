@@ -9,188 +9,192 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** One connection through an endpoint that reads the commands: a caller, and the server behind it, which a proxy may replace. */
-final class EndpointRelay implements Passage {
-    private static final long REDIAL_NANOS = Duration.ofMillis(100).toNanos();
+/**
+ * One client connection through a simulated proxy or managed service that parses the commands. It does the non-blocking I/O on the client's
+ * and the server's socket. If the rules say so, the client stays connected while the server is replaced.
+ */
+final class EndpointRelay implements ProxyConnection {
+    private static final long RECONNECT_DELAY_NANOS = Duration.ofMillis(100).toNanos();
 
     private final NodeProxy proxy;
     private final Supplier<LocalServer> nextServer;
-    private final FrameChannel caller;
-    private final Conversation conversation;
+    private final FrameChannel client;
+    private final ProxySession session;
     private LocalServer server;
-    private @Nullable FrameChannel behind;
-    /** When a subscriber may dial again; null for at once. Other callers dial when they send a request. */
-    private @Nullable Long redialAt;
+    private @Nullable FrameChannel upstream;
+    /** When to reconnect a subscriber to the server; null for at once. Other clients are reconnected when they send a request. */
+    private @Nullable Long reconnectAtNanos;
 
-    private boolean outlivesServer;
-    private boolean ending;
-    private boolean ended;
+    private boolean survivesServerLoss;
+    private boolean closing;
+    private boolean closed;
 
     EndpointRelay(SocketChannel socket, NodeProxy proxy, EndpointRules rules, Supplier<LocalServer> nextServer)
             throws IOException {
         this.proxy = proxy;
         this.nextServer = nextServer;
-        this.outlivesServer = rules.keepsConnections;
+        this.survivesServerLoss = rules.keepsConnections;
         this.server = nextServer.get();
-        this.caller = new FrameChannel(socket, FrameReader.ofRequests(), proxy.selector(), this);
-        this.conversation = new Conversation(rules, caller::send, this::toServer);
-        dial();
+        this.client = new FrameChannel(socket, FrameReader.ofRequests(), proxy.selector(), this);
+        this.session = new ProxySession(rules, client::send, this::sendUpstream);
+        connectUpstream();
     }
 
-    private void toServer(Frame frame) {
-        if (behind != null) {
-            behind.send(frame);
+    private void sendUpstream(Frame frame) {
+        if (upstream != null) {
+            upstream.send(frame);
         }
     }
 
-    private void dial() {
+    private void connectUpstream() {
         try {
-            behind = new FrameChannel(SocketChannel.open(), FrameReader.ofReplies(), proxy.selector(), this);
-            behind.connect(server.port());
-            conversation.serverFound();
+            upstream = new FrameChannel(SocketChannel.open(), FrameReader.ofReplies(), proxy.selector(), this);
+            upstream.connect(server.port());
+            session.onServerConnected();
         } catch (IOException e) {
-            loseServer();
+            dropUpstream();
         }
     }
 
-    /** Lets a proxy replace the server, unless it is one of these. */
-    void leaveAllBut(List<LocalServer> servers) {
-        if (outlivesServer && !servers.contains(server)) {
-            loseServer();
+    /** Moves a connection that survives the loss of its server to the next server, unless the current one is among these. */
+    void switchServerUnlessIn(List<LocalServer> servers) {
+        if (survivesServerLoss && !servers.contains(server)) {
+            dropUpstream();
             server = nextServer.get();
         }
-        redialAt = null;
+        reconnectAtNanos = null;
     }
 
-    private void loseServer() {
-        if (behind != null) {
-            behind.close(true);
-            behind = null;
+    private void dropUpstream() {
+        if (upstream != null) {
+            upstream.close(true);
+            upstream = null;
         }
-        if (outlivesServer) {
-            conversation.serverLost();
+        if (survivesServerLoss) {
+            session.onServerLost();
         } else {
-            ending = true;
+            closing = true;
         }
     }
 
     @Override
-    public long move(ByteBuffer buffer, long now) {
-        if (ended) {
+    public long pump(ByteBuffer buffer, long nowNanos) {
+        if (closed) {
             return Long.MAX_VALUE;
         }
         try {
-            if (takesRequests()) {
-                caller.read(buffer);
-                passRequests();
+            if (canReadRequests()) {
+                client.read(buffer);
+                forwardRequests();
             }
-            if (lacksServer() && (redialAt == null || now - redialAt >= 0)) {
-                redialAt = now + REDIAL_NANOS;
-                dial();
+            if (needsReconnect() && (reconnectAtNanos == null || nowNanos - reconnectAtNanos >= 0)) {
+                reconnectAtNanos = nowNanos + RECONNECT_DELAY_NANOS;
+                connectUpstream();
             }
-            if (behind != null) {
-                exchange(behind, buffer);
+            if (upstream != null) {
+                pumpUpstream(upstream, buffer);
             }
-            caller.flush(buffer);
+            client.flush(buffer);
         } catch (IOException e) {
-            abort(); // the caller is gone
+            abort(); // the client is gone
             return Long.MAX_VALUE;
         }
-        ending |= conversation.isOver() || (caller.hasEnded() && behind == null);
-        if (ending && caller.isFlushed()) {
-            end(false);
+        closing |= session.shouldClose() || (client.hasInputEnded() && upstream == null);
+        if (closing && client.isFlushed()) {
+            close(false);
             return Long.MAX_VALUE;
         }
-        caller.await(takesRequests());
-        if (behind != null) {
-            behind.await(takesReplies());
+        client.updateInterestOps(canReadRequests());
+        if (upstream != null) {
+            upstream.updateInterestOps(canReadReplies());
         }
-        return lacksServer() ? (redialAt == null ? now : redialAt) : Long.MAX_VALUE;
+        return needsReconnect() ? (reconnectAtNanos == null ? nowNanos : reconnectAtNanos) : Long.MAX_VALUE;
     }
 
-    private boolean lacksServer() {
-        return behind == null && !ending && conversation.isSubscribed();
+    private boolean needsReconnect() {
+        return upstream == null && !closing && session.isSubscribed();
     }
 
-    /** A caller may write a whole pipeline before it reads, so replies that wait for it must not hold up its requests. */
-    private boolean takesRequests() {
-        return !ending && conversation.isListening() && (behind == null || !behind.isFull());
+    /** A client may write a whole pipeline before it reads, so its unread replies must not block its requests. */
+    private boolean canReadRequests() {
+        return !closing && session.isAcceptingRequests() && (upstream == null || !upstream.isFull());
     }
 
-    private boolean takesReplies() {
-        return !ending && !conversation.isOver() && !caller.isFull();
+    private boolean canReadReplies() {
+        return !closing && !session.shouldClose() && !client.isFull();
     }
 
-    private void passRequests() {
+    private void forwardRequests() {
         try {
-            for (Frame frame = caller.next(); frame != null && conversation.isListening(); frame = caller.next()) {
+            for (Frame frame = client.next(); frame != null && session.isAcceptingRequests(); frame = client.next()) {
                 Request request = Request.of(frame);
-                if (request.words().isEmpty()) {
+                if (request.args().isEmpty()) {
                     continue;
                 }
-                if (behind == null && outlivesServer) {
-                    dial();
+                if (upstream == null && survivesServerLoss) {
+                    connectUpstream();
                 }
-                if (conversation.request(request) && request.longName().equals("CLIENT KILL")) {
-                    noteKill(request);
+                if (session.onRequest(request) && request.nameWithSubcommand().equals("CLIENT KILL")) {
+                    onClientKill(request);
                 }
-                if (behind == null) {
-                    loseServer();
+                if (upstream == null) {
+                    dropUpstream();
                 }
             }
         } catch (ProtocolException e) {
-            conversation.malformed(e);
-            if (behind == null) {
-                loseServer();
+            session.onProtocolError(e);
+            if (upstream == null) {
+                dropUpstream();
             }
         }
     }
 
-    /** A proxy hides that a server closes a connection. But a client that kills one means the caller's, too. */
-    private void noteKill(Request request) {
-        for (int i = 2; i + 1 < request.words().size(); i += 2) {
-            for (Passage passage : request.keyword(i).equals("ID") ? proxy.passages() : List.<Passage>of()) {
-                if (passage instanceof EndpointRelay other
+    /** A proxy hides that a server closes a connection. But CLIENT KILL ID is meant to close the client side too. */
+    private void onClientKill(Request request) {
+        for (int i = 2; i + 1 < request.args().size(); i += 2) {
+            for (ProxyConnection connection :
+                    request.keyword(i).equals("ID") ? proxy.connections() : List.<ProxyConnection>of()) {
+                if (connection instanceof EndpointRelay other
                         && other.server.equals(server)
-                        && other.conversation.clientId().equals(request.keyword(i + 1))) {
-                    other.outlivesServer = false;
+                        && other.session.clientId().equals(request.keyword(i + 1))) {
+                    other.survivesServerLoss = false;
                 }
             }
         }
     }
 
-    private void exchange(FrameChannel channel, ByteBuffer buffer) {
+    private void pumpUpstream(FrameChannel channel, ByteBuffer buffer) {
         try {
             // Replies come first: a server that has closed the connection fails the write, but may have answered
             // before.
-            if (takesReplies()) {
+            if (canReadReplies()) {
                 channel.read(buffer);
-                for (Frame frame = channel.next(); frame != null && !conversation.isOver(); frame = channel.next()) {
-                    conversation.reply(frame);
+                for (Frame frame = channel.next(); frame != null && !session.shouldClose(); frame = channel.next()) {
+                    session.onReply(frame);
                 }
             }
             channel.flush(buffer);
-            if (channel.hasEnded()) {
-                loseServer();
-            } else if (caller.hasEnded()) {
-                channel.endOutput();
+            if (channel.hasInputEnded()) {
+                dropUpstream();
+            } else if (client.hasInputEnded()) {
+                channel.shutdownOutputIfFlushed();
             }
         } catch (IOException e) {
-            loseServer();
+            dropUpstream();
         }
     }
 
     @Override
     public void abort() {
-        end(true);
+        close(true);
     }
 
-    private void end(boolean reset) {
-        ended = true;
-        caller.close(reset);
-        if (behind != null) {
-            behind.close(reset);
+    private void close(boolean reset) {
+        closed = true;
+        client.close(reset);
+        if (upstream != null) {
+            upstream.close(reset);
         }
-        proxy.forget(this);
+        proxy.removeConnection(this);
     }
 }

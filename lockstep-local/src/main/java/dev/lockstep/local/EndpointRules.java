@@ -11,52 +11,57 @@ import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** How an endpoint differs from the server behind it. A plan fills it in, and a running endpoint's thread has a copy of its own. */
+/**
+ * How a simulated proxy or managed service differs from the Redis server behind it: which commands it refuses, when it closes connections,
+ * and how it rewrites INFO and ROLE. A builder fills it in, and each running endpoint has its own copy.
+ */
 final class EndpointRules implements AutoCloseable {
-    /** What follows them is a snapshot and a stream, not replies. */
-    private static final Set<String> REPLICATION = Set.of("SYNC", "PSYNC");
+    /** Always refused, because a snapshot and a stream follow them instead of replies. */
+    private static final Set<String> REPLICATION_COMMANDS = Set.of("SYNC", "PSYNC");
 
-    private static final Pattern OTHER_NODE = Pattern.compile("(?m)^(slave\\d+:ip=[^,]*,port=|master_port:)(\\d+)");
+    private static final Pattern PEER_PORT_IN_INFO =
+            Pattern.compile("(?m)^(slave\\d+:ip=[^,]*,port=|master_port:)(\\d+)");
 
-    final Set<String> refused = new HashSet<>();
-    final Set<String> closing = new HashSet<>();
-    final List<UnaryOperator<String>> infoChanges = new ArrayList<>();
+    final Set<String> refusedCommands = new HashSet<>();
+    final Set<String> disconnectingCommands = new HashSet<>();
+    final List<UnaryOperator<String>> infoRewriters = new ArrayList<>();
     boolean hidesNodes;
     boolean closesAfterReadonly;
     boolean keepsConnections;
-    String failure = "upstream failure";
+    String upstreamError = "upstream failure";
 
-    /** For the port of each node, one where nothing listens. Each has its own, since clients tell nodes apart by address. */
-    private final Map<String, PortLease> innerPorts = new HashMap<>();
+    /** For each hidden node's port, a substitute where nothing listens. Each has its own, since clients tell nodes apart by address. */
+    private final Map<String, PortLease> unreachablePorts = new HashMap<>();
 
     EndpointRules copy() {
         EndpointRules copy = new EndpointRules();
-        copy.refused.addAll(refused);
-        copy.closing.addAll(closing);
-        copy.infoChanges.addAll(infoChanges);
+        copy.refusedCommands.addAll(refusedCommands);
+        copy.disconnectingCommands.addAll(disconnectingCommands);
+        copy.infoRewriters.addAll(infoRewriters);
         copy.hidesNodes = hidesNodes;
         copy.closesAfterReadonly = closesAfterReadonly;
         copy.keepsConnections = keepsConnections;
-        copy.failure = failure;
+        copy.upstreamError = upstreamError;
         return copy;
     }
 
     /** Whether the endpoint must understand the traffic, and cannot just carry bytes. */
-    boolean readsCommands() {
+    boolean parsesCommands() {
         return hidesNodes
                 || closesAfterReadonly
                 || keepsConnections
-                || !refused.isEmpty()
-                || !closing.isEmpty()
-                || !infoChanges.isEmpty();
+                || !refusedCommands.isEmpty()
+                || !disconnectingCommands.isEmpty()
+                || !infoRewriters.isEmpty();
     }
 
-    Frame failure() {
-        return Frame.error(failure);
+    Frame upstreamError() {
+        return Frame.error(upstreamError);
     }
 
     boolean closesAt(Request request) {
-        return closing.contains(request.name()) || closing.contains(request.longName());
+        return disconnectingCommands.contains(request.name())
+                || disconnectingCommands.contains(request.nameWithSubcommand());
     }
 
     boolean closesAfter(Frame reply) {
@@ -66,40 +71,43 @@ final class EndpointRules implements AutoCloseable {
     /** The endpoint's error for a command, or null if it passes. */
     @Nullable
     Frame refusalOf(Request request) {
-        String name = refused.contains(request.longName()) ? request.longName() : request.name();
-        return refused.contains(name) || REPLICATION.contains(name)
+        String name =
+                refusedCommands.contains(request.nameWithSubcommand()) ? request.nameWithSubcommand() : request.name();
+        return refusedCommands.contains(name) || REPLICATION_COMMANDS.contains(name)
                 ? Frame.error("ERR unknown command '" + name + "'")
                 : null;
     }
 
-    /** What the caller sees of a reply that is no error. */
-    Frame disguise(Request request, Frame reply) throws ProtocolException {
+    /** Returns a successful reply as the client should see it. */
+    Frame rewriteReply(Request request, Frame reply) throws ProtocolException {
         return switch (request.name()) {
-            case "INFO" -> reply.withText(info(reply.text()));
-            case "ROLE" -> hidesNodes ? role(reply) : reply;
+            case "INFO" -> reply.withText(rewriteInfo(reply.text()));
+            case "ROLE" -> hidesNodes ? rewriteRole(reply) : reply;
             default -> reply;
         };
     }
 
-    private String info(String original) {
+    private String rewriteInfo(String original) {
         String text = hidesNodes
-                ? OTHER_NODE.matcher(original).replaceAll(found -> "$1" + innerPort(found.group(2)))
+                ? PEER_PORT_IN_INFO.matcher(original).replaceAll(match -> "$1" + unreachablePort(match.group(2)))
                 : original;
-        for (UnaryOperator<String> change : infoChanges) {
-            text = change.apply(text);
+        for (UnaryOperator<String> rewriter : infoRewriters) {
+            text = rewriter.apply(text);
         }
         return text;
     }
 
-    private Frame role(Frame reply) throws ProtocolException {
+    /** ROLE returns ["slave", host, port, ...] or ["master", offset, [[host, port, offset], ...]]. */
+    private Frame rewriteRole(Frame reply) throws ProtocolException {
         List<Frame> parts = reply.elements();
         switch (parts.get(0).text()) {
-            case "slave" -> parts.set(2, new Frame(":" + innerPort(parts.get(2).text()) + "\r\n"));
+            case "slave" ->
+                parts.set(2, new Frame(":" + unreachablePort(parts.get(2).text()) + "\r\n"));
             case "master" -> {
                 List<Frame> replicas = new ArrayList<>();
                 for (Frame replica : parts.get(2).elements()) {
                     List<Frame> fields = replica.elements();
-                    fields.set(1, Frame.bulk(innerPort(fields.get(1).text())));
+                    fields.set(1, Frame.bulk(unreachablePort(fields.get(1).text())));
                     replicas.add(Frame.array(fields));
                 }
                 parts.set(2, Frame.array(replicas));
@@ -110,15 +118,16 @@ final class EndpointRules implements AutoCloseable {
     }
 
     /** Port 0 stays, because it marks a tool that follows the stream and is no replica. */
-    private String innerPort(String port) {
+    private String unreachablePort(String port) {
         return port.equals("0")
                 ? port
-                : String.valueOf(
-                        innerPorts.computeIfAbsent(port, any -> PortLease.any()).port());
+                : String.valueOf(unreachablePorts
+                        .computeIfAbsent(port, any -> PortLease.any())
+                        .port());
     }
 
     @Override
     public void close() {
-        innerPorts.values().forEach(PortLease::close);
+        unreachablePorts.values().forEach(PortLease::close);
     }
 }

@@ -26,8 +26,8 @@ record Frame(String wire) {
         return new Frame(wire.toString());
     }
 
-    static Frame command(String... words) {
-        return array(List.of(words).stream().map(Frame::bulk).toList());
+    static Frame command(String... args) {
+        return array(List.of(args).stream().map(Frame::bulk).toList());
     }
 
     char type() {
@@ -44,11 +44,11 @@ record Frame(String wire) {
 
     /** The content of a string or a number; empty for a null. */
     String text() {
-        int body = wire.indexOf('\n') + 1;
+        int bodyStart = wire.indexOf('\n') + 1;
         return switch (type()) {
-            case '$', '!' -> body == wire.length() ? "" : wire.substring(body, wire.length() - 2);
-            case '=' -> wire.substring(body + "txt:".length(), wire.length() - 2);
-            default -> wire.substring(1, body - 2);
+            case '$', '!' -> bodyStart == wire.length() ? "" : wire.substring(bodyStart, wire.length() - 2);
+            case '=' -> wire.substring(bodyStart + "txt:".length(), wire.length() - 2);
+            default -> wire.substring(1, bodyStart - 2);
         };
     }
 
@@ -70,8 +70,8 @@ record Frame(String wire) {
         return elements;
     }
 
-    /** The words of a command. Quotes in an inline command are left as they are. */
-    List<String> words() throws ProtocolException {
+    /** The name and arguments of a command. Quotes in an inline command are left as they are. */
+    List<String> args() throws ProtocolException {
         if (type() != '*') {
             return wire.isBlank() ? List.of() : List.of(wire.strip().split("\\s+", -1));
         }

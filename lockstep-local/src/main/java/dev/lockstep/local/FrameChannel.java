@@ -12,19 +12,20 @@ import java.nio.channels.SocketChannel;
 import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
-/** A socket that reads and writes whole frames, and never blocks. Used by one thread. */
+/** A non-blocking socket that reads and writes whole RESP frames. Used by one thread. */
 final class FrameChannel {
-    /** The most bytes that wait to be written before their source must wait, as with a full network buffer. */
-    private static final int LIMIT = 4 * 1024 * 1024;
+    /** Beyond this the producer must wait, as with a full network buffer. */
+    private static final int MAX_UNSENT_BYTES = 4 * 1024 * 1024;
 
     private final SocketChannel socket;
     private final SelectionKey key;
     private final FrameReader reader;
     private final ArrayDeque<ByteBuffer> unsent = new ArrayDeque<>();
     private long unsentBytes;
-    private boolean ended;
+    private boolean inputEnded;
 
-    FrameChannel(SocketChannel socket, FrameReader reader, Selector selector, Passage owner) throws IOException {
+    FrameChannel(SocketChannel socket, FrameReader reader, Selector selector, ProxyConnection owner)
+            throws IOException {
         this.socket = socket;
         this.reader = reader;
         try {
@@ -43,11 +44,11 @@ final class FrameChannel {
 
     /** Takes in what has arrived, for {@link #next}. */
     void read(ByteBuffer buffer) throws IOException {
-        if (ended || !socket.finishConnect()) {
+        if (inputEnded || !socket.finishConnect()) {
             return;
         }
         int count = socket.read(buffer.clear());
-        ended = count < 0;
+        inputEnded = count < 0;
         if (count > 0) {
             byte[] bytes = new byte[count];
             buffer.flip().get(bytes);
@@ -61,8 +62,8 @@ final class FrameChannel {
     }
 
     /** Whether the other side will send no more. */
-    boolean hasEnded() {
-        return ended;
+    boolean hasInputEnded() {
+        return inputEnded;
     }
 
     void send(Frame frame) {
@@ -78,14 +79,14 @@ final class FrameChannel {
                 ByteBuffer frame = frames.next();
                 buffer.put(frame.slice(frame.position(), Math.min(frame.remaining(), buffer.remaining())));
             }
-            drop(socket.write(buffer.flip()));
+            discardWritten(socket.write(buffer.flip()));
             if (buffer.hasRemaining()) {
                 return;
             }
         }
     }
 
-    private void drop(int written) {
+    private void discardWritten(int written) {
         unsentBytes -= written;
         for (int left = written; left > 0; ) {
             ByteBuffer head = unsent.element();
@@ -103,22 +104,21 @@ final class FrameChannel {
     }
 
     boolean isFull() {
-        return unsentBytes >= LIMIT;
+        return unsentBytes >= MAX_UNSENT_BYTES;
     }
 
-    /** Tells the other side that no more comes, once all is written. */
-    void endOutput() throws IOException {
+    void shutdownOutputIfFlushed() throws IOException {
         if (isFlushed() && socket.isConnected()) {
             socket.shutdownOutput();
         }
     }
 
-    /** Tells the selector what to wait for. */
-    void await(boolean input) {
+    void updateInterestOps(boolean wantsInput) {
         key.interestOps(
                 socket.isConnectionPending()
                         ? SelectionKey.OP_CONNECT
-                        : (input && !ended ? SelectionKey.OP_READ : 0) | (isFlushed() ? 0 : SelectionKey.OP_WRITE));
+                        : (wantsInput && !inputEnded ? SelectionKey.OP_READ : 0)
+                                | (isFlushed() ? 0 : SelectionKey.OP_WRITE));
     }
 
     void close(boolean reset) {

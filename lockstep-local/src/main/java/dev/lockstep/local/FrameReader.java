@@ -3,20 +3,20 @@ package dev.lockstep.local;
 import java.net.ProtocolException;
 import org.jspecify.annotations.Nullable;
 
-/** Cuts a stream into frames. It remembers how far it has looked, so a big value is not searched again as it grows. */
+/** Splits a byte stream into RESP frames. It keeps its scan position, so a large value is not scanned again as it grows. */
 final class FrameReader {
     /** As redis-server, which also ends a connection that sends a longer line. */
-    private static final int LONGEST_REQUEST_LINE = 64 * 1024;
+    private static final int MAX_REQUEST_LINE_BYTES = 64 * 1024;
 
-    private final boolean requests;
+    private final boolean readsRequests;
     private final StringBuilder unread = new StringBuilder(0);
-    private int start;
-    private int scanned;
+    private int frameStart;
+    private int scanPosition;
     /** How many values the frame at the start still lacks, at any depth. */
-    private long missing = 1;
+    private long missingValues = 1;
 
-    private FrameReader(boolean requests) {
-        this.requests = requests;
+    private FrameReader(boolean readsRequests) {
+        this.readsRequests = readsRequests;
     }
 
     static FrameReader ofRequests() {
@@ -29,60 +29,60 @@ final class FrameReader {
 
     /** Adds what has arrived, one character for each byte. */
     void add(String bytes) {
-        unread.delete(0, start).append(bytes);
-        scanned -= start;
-        start = 0;
+        unread.delete(0, frameStart).append(bytes);
+        scanPosition -= frameStart;
+        frameStart = 0;
     }
 
     /** The next frame, or null if it has not arrived in full. */
     @Nullable
     Frame next() throws ProtocolException {
-        while (missing > 0) {
+        while (missingValues > 0) {
             if (!scanValue()) {
                 return null;
             }
         }
-        Frame frame = new Frame(unread.substring(start, scanned));
-        start = scanned;
-        missing = 1;
+        Frame frame = new Frame(unread.substring(frameStart, scanPosition));
+        frameStart = scanPosition;
+        missingValues = 1;
         return frame;
     }
 
     private boolean scanValue() throws ProtocolException {
-        int next = unread.indexOf("\n", scanned) + 1;
+        int next = unread.indexOf("\n", scanPosition) + 1;
         if (next == 0) {
-            if (requests && unread.length() - scanned > LONGEST_REQUEST_LINE) {
+            if (readsRequests && unread.length() - scanPosition > MAX_REQUEST_LINE_BYTES) {
                 throw new ProtocolException("too big inline request");
             }
             return false;
         }
-        char type = unread.charAt(scanned);
-        if (requests && scanned == start && type != '*') {
+        char type = unread.charAt(scanPosition);
+        if (readsRequests && scanPosition == frameStart && type != '*') {
             type = '+'; // an inline command is one line, whatever it begins with
-        } else if (requests && scanned > start && type != '$') {
+        } else if (readsRequests && scanPosition > frameStart && type != '$') {
             throw new ProtocolException("expected '$'");
         }
         switch (type) {
             case '$', '=', '!' -> {
-                int length = number(next);
+                int length = parseLength(next);
                 if (length >= 0 && next + 2L + length > unread.length()) {
                     return false;
                 }
                 next += length < 0 ? 0 : length + 2;
             }
-            case '*', '>', '~' -> missing += Math.max(0, number(next));
-            case '%' -> missing += 2L * number(next);
-            case '|' -> missing += 2L * number(next) + 1; // attributes precede the value that they describe
+            case '*', '>', '~' -> missingValues += Math.max(0, parseLength(next));
+            case '%' -> missingValues += 2L * parseLength(next);
+            case '|' -> missingValues += 2L * parseLength(next) + 1; // attributes precede the value that they describe
             default -> {}
         }
-        scanned = next;
-        missing--;
+        scanPosition = next;
+        missingValues--;
         return true;
     }
 
-    private int number(int nextLine) throws ProtocolException {
+    private int parseLength(int nextLine) throws ProtocolException {
         try {
-            return Integer.parseInt(unread, scanned + 1, Math.max(scanned + 1, nextLine - 2), 10);
+            return Integer.parseInt(unread, scanPosition + 1, Math.max(scanPosition + 1, nextLine - 2), 10);
         } catch (NumberFormatException e) {
             throw new ProtocolException("invalid length");
         }

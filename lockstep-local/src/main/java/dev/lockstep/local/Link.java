@@ -5,9 +5,10 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * All connections between two servers, or between the application and a server, whichever side opened them.
+ * The network link between two test servers, or between the application and a server, which a test can cut or slow down. It covers all
+ * their connections, whichever side opened them.
  *
- * <p>Faults act on connections that are open and on those still to come. Thread-safe.
+ * <p>Faults act on open connections and on future ones. Thread-safe.
  */
 public final class Link {
     private final String name;
@@ -51,11 +52,11 @@ public final class Link {
         return faults;
     }
 
-    void opened(LinkConnection connection) {
+    void onOpened(LinkConnection connection) {
         connections.add(connection);
     }
 
-    void closed(LinkConnection connection) {
+    void onClosed(LinkConnection connection) {
         connections.remove(connection);
     }
 

@@ -2,7 +2,9 @@ package dev.lockstep.local;
 
 import java.time.Duration;
 
-/** One open connection of a {@link Link}, for faults that hit it alone. Thread-safe. */
+/**
+ * One open TCP connection of a {@link Link} (a proxied network link in a test), for faults that affect only this connection. Thread-safe.
+ */
 public final class LinkConnection {
     private final Link link;
     private final int callerPort;
@@ -23,35 +25,35 @@ public final class LinkConnection {
 
     /** Holds every byte in both directions until {@link #release}. */
     public void hold() {
-        change(true, true);
+        setHeld(true, true);
     }
 
     /** Lets requests pass and holds replies, so the server executes commands without the caller learning of it. */
     public void holdReplies() {
-        change(false, true);
+        setHeld(false, true);
     }
 
     /** Lets every byte arrive this much later than it would, in each direction; zero for no delay. */
     public void slow(Duration delay) {
         faults.delay(delay);
-        proxy.faultsChanged();
+        proxy.onFaultsChanged();
     }
 
     /** Ends {@link #hold}, {@link #holdReplies} and {@link #slow}. Faults of the whole link stay. */
     public void release() {
         faults.delay(Duration.ZERO);
-        change(false, false);
+        setHeld(false, false);
     }
 
     /** Breaks the connection at once: both ends see a reset. */
     public void reset() {
         reset = true;
-        proxy.faultsChanged();
+        proxy.onFaultsChanged();
     }
 
-    private void change(boolean requests, boolean replies) {
+    private void setHeld(boolean requests, boolean replies) {
         faults.hold(requests, replies);
-        proxy.faultsChanged();
+        proxy.onFaultsChanged();
     }
 
     boolean isReset() {

@@ -2,7 +2,10 @@ package dev.lockstep.local;
 
 import java.time.Duration;
 
-/** The current faults of a link or of one connection. Any thread sets them, and the proxy's thread reads them. */
+/**
+ * The network faults that a test proxy currently applies to a link or to one connection: traffic that is held back, and a delay. Any thread
+ * sets them, and the proxy's thread reads them.
+ */
 final class LinkFaults {
     private volatile boolean requestsHeld;
     private volatile boolean repliesHeld;

@@ -27,30 +27,33 @@ import org.jspecify.annotations.Nullable;
  * ends. Thread-safe.
  */
 public final class LocalDeployment implements AutoCloseable {
-    /** A client whose sockets are bound to this local address passes no {@link #clientLink}, and so has no {@link #distance}. */
+    /**
+     * A client whose sockets are bound to this local address bypasses the faults of {@link #clientLink}, and so the latency of
+     * {@link #distance}.
+     */
     public static final String NEAR_ADDRESS = Network.NEAR_ADDRESS;
 
     /** How many nodes of a cluster its URI names; the others are learnt from these. */
-    private static final int SEEDS = 3;
+    private static final int SEED_NODE_COUNT = 3;
 
-    private final LocalRedis plan;
+    private final LocalRedis settings;
     private final Path folder;
-    private final Foundry foundry;
+    private final ServerFactory serverFactory;
     private final List<LocalServer> dataNodes = new CopyOnWriteArrayList<>();
     private final List<LocalServer> sentinels = new CopyOnWriteArrayList<>();
-    private final Sentinels watchers;
+    private final Sentinels sentinelGroup;
     private final Cluster cluster = new Cluster(dataNodes);
-    private final Thread endOfJvm = new Thread(this::end, "lockstep-local-end");
-    private int nodesEver;
+    private final Thread shutdownHook = new Thread(this::shutDown, "lockstep-local-end");
+    private int lastNodeNumber;
 
-    LocalDeployment(LocalRedis plan, ServerBinary binary) {
-        this.plan = plan;
-        this.folder = plan.dir != null ? plan.dir.toAbsolutePath() : temporaryFolder();
-        this.watchers = new Sentinels(plan, sentinels);
-        if (plan.dir != null) {
-            mustBeEmpty(folder);
+    LocalDeployment(LocalRedis settings, ServerBinary binary) {
+        this.settings = settings;
+        this.folder = settings.dir != null ? settings.dir.toAbsolutePath() : temporaryFolder();
+        this.sentinelGroup = new Sentinels(settings, sentinels);
+        if (settings.dir != null) {
+            requireEmpty(folder);
         }
-        this.foundry = new Foundry(plan, binary, folder);
+        this.serverFactory = new ServerFactory(settings, binary, folder);
     }
 
     static Path temporaryFolder() {
@@ -62,12 +65,12 @@ public final class LocalDeployment implements AutoCloseable {
                 .toAbsolutePath();
     }
 
-    private static void mustBeEmpty(Path folder) {
+    private static void requireEmpty(Path folder) {
         if (!Files.exists(folder)) {
             return;
         }
-        try (Stream<Path> files = Files.list(folder)) {
-            if (files.findAny().isPresent()) {
+        try (Stream<Path> fromFiles = Files.list(folder)) {
+            if (fromFiles.findAny().isPresent()) {
                 throw new LocalRedisException("The folder " + folder
                         + " is not empty. Name a new or empty one: data of an earlier run is never taken over.");
             }
@@ -77,56 +80,56 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     synchronized void start() {
-        Runtime.getRuntime().addShutdownHook(endOfJvm);
-        Deadline deadline = Deadline.in(plan.startBound);
-        foundry.open();
-        if (plan.isCluster()) {
+        Runtime.getRuntime().addShutdownHook(shutdownHook);
+        Deadline deadline = Deadline.after(settings.startTimeout);
+        serverFactory.open();
+        if (settings.isCluster()) {
             startCluster(deadline);
         } else {
-            startGroup(deadline);
+            startPrimaryAndReplicas(deadline);
         }
     }
 
     private void startCluster(Deadline deadline) {
-        int nodes = plan.shards * (1 + plan.replicas);
+        int nodes = settings.shards * (1 + settings.replicas);
         for (int i = 0; i < nodes; i++) {
-            startNode(null, plan.port == 0 ? 0 : plan.port + i, deadline);
+            startNode(null, settings.port == 0 ? 0 : settings.port + i, deadline);
         }
-        List<LocalServer> primaries = List.copyOf(dataNodes.subList(0, plan.shards));
+        List<LocalServer> primaries = List.copyOf(dataNodes.subList(0, settings.shards));
         cluster.form(primaries, deadline);
-        for (int i = plan.shards; i < nodes; i++) {
-            cluster.replicate(dataNodes.get(i), primaries.get(i % plan.shards), deadline);
+        for (int i = settings.shards; i < nodes; i++) {
+            cluster.replicate(dataNodes.get(i), primaries.get(i % settings.shards), deadline);
         }
-        for (int i = plan.shards; i < nodes; i++) {
-            awaitReplicas(primaries.get(i % plan.shards), List.of(dataNodes.get(i)), deadline);
+        for (int i = settings.shards; i < nodes; i++) {
+            awaitReplicas(primaries.get(i % settings.shards), List.of(dataNodes.get(i)), deadline);
         }
-        cluster.awaitWhole(deadline);
+        cluster.awaitHealthy(deadline);
     }
 
-    private void startGroup(Deadline deadline) {
-        LocalServer primary = startNode(null, plan.sentinels == 0 ? plan.port : 0, deadline);
-        for (int i = 0; i < plan.replicas; i++) {
+    private void startPrimaryAndReplicas(Deadline deadline) {
+        LocalServer primary = startNode(null, settings.sentinels == 0 ? settings.port : 0, deadline);
+        for (int i = 0; i < settings.replicas; i++) {
             startNode(primary, 0, deadline);
         }
         awaitReplicas(primary, dataNodes.subList(1, dataNodes.size()), deadline);
-        if (plan.host != null) {
-            sentinels.addAll(plan.host.sentinels());
-            watchers.watch(primary);
+        if (settings.sentinelOwner != null) {
+            sentinels.addAll(settings.sentinelOwner.sentinels());
+            sentinelGroup.monitor(primary);
         } else {
-            for (int i = 1; i <= plan.sentinels; i++) {
-                int port = plan.port == 0 ? 0 : plan.port + i - 1;
-                sentinels.add(foundry.startSentinel("sentinel-" + i, port, primary, deadline));
+            for (int i = 1; i <= settings.sentinels; i++) {
+                int port = settings.port == 0 ? 0 : settings.port + i - 1;
+                sentinels.add(serverFactory.startSentinel("sentinel-" + i, port, primary, deadline));
             }
         }
-        if (plan.sentinels > 0) {
-            watchers.awaitComplete(plan.replicas, deadline);
+        if (settings.sentinels > 0) {
+            sentinelGroup.awaitComplete(settings.replicas, deadline);
         }
     }
 
     private LocalServer startNode(@Nullable LocalServer primary, int fixedPort, Deadline deadline) {
-        LocalServer node = foundry.startNode("node-" + ++nodesEver, fixedPort, primary, deadline);
+        LocalServer node = serverFactory.startNode("node-" + ++lastNodeNumber, fixedPort, primary, deadline);
         dataNodes.add(node);
-        if (plan.isCluster()) {
+        if (settings.isCluster()) {
             cluster.id(node); // fetch the id while the node is alive
         }
         return node;
@@ -139,7 +142,7 @@ public final class LocalDeployment implements AutoCloseable {
                     && "up".equals(replica.info("replication").get("master_link_status"))
                     && "0".equals(replica.info("persistence").get("aof_rewrite_in_progress")))) {
                 throw new LocalRedisException(replica + " is not in sync with " + primary + " within "
-                        + deadline.within() + ". The last lines of its log:\n" + replica.logTail(20));
+                        + deadline.timeout() + ". The last lines of its log:\n" + replica.logTail(20));
             }
         }
     }
@@ -174,32 +177,35 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /** What precedes the hosts in a URI; empty without a login. */
-    static String loginInUri(@Nullable Login login, UnaryOperator<String> shape) {
+    static String loginInUri(@Nullable Login login, UnaryOperator<String> formatPassword) {
         if (login == null) {
             return "";
         }
-        return (login.user() == null ? "" : encode(login.user())) + ":" + shape.apply(login.password()) + "@";
+        return (login.user() == null ? "" : encode(login.user())) + ":" + formatPassword.apply(login.password()) + "@";
     }
 
-    private String uri(UnaryOperator<String> shape) {
-        boolean watched = plan.sentinels > 0;
-        String scheme = (plan.tls ? "rediss" : "redis") + (watched ? "-sentinel" : plan.isCluster() ? "-cluster" : "");
-        String hosts = (watched ? sentinels.stream() : dataNodes.stream().limit(plan.isCluster() ? SEEDS : 1))
+    private String uri(UnaryOperator<String> formatPassword) {
+        boolean hasSentinels = settings.sentinels > 0;
+        String scheme = (settings.tls ? "rediss" : "redis")
+                + (hasSentinels ? "-sentinel" : settings.isCluster() ? "-cluster" : "");
+        String hosts = (hasSentinels
+                        ? sentinels.stream()
+                        : dataNodes.stream().limit(settings.isCluster() ? SEED_NODE_COUNT : 1))
                 .map(s -> s.host() + ":" + s.port())
                 .collect(Collectors.joining(","));
         List<String> options = new ArrayList<>();
-        if (watched && plan.sentinelPassword != null) {
-            options.add("sentinelPassword=" + shape.apply(plan.sentinelPassword));
+        if (hasSentinels && settings.sentinelPassword != null) {
+            options.add("sentinelPassword=" + formatPassword.apply(settings.sentinelPassword));
         }
-        if (plan.tls) {
+        if (settings.tls) {
             options.add("caFile=" + encode(caFile().toString()));
         }
         return scheme
                 + "://"
-                + loginInUri(plan.login(), shape)
+                + loginInUri(settings.login(), formatPassword)
                 + hosts
                 + (options.isEmpty() ? "" : "?" + String.join("&", options))
-                + (watched ? "#" + plan.primaryName : "");
+                + (hasSentinels ? "#" + settings.primaryName : "");
     }
 
     /**
@@ -208,7 +214,7 @@ public final class LocalDeployment implements AutoCloseable {
      * @throws IllegalStateException when the deployment was not started with {@link LocalRedis#tls}
      */
     public Path caFile() {
-        Certificates certificates = foundry.certificates();
+        Certificates certificates = serverFactory.certificates();
         if (certificates == null) {
             throw new IllegalStateException(
                     "No certificates without TLS: start the deployment with LocalRedis.tls(true)");
@@ -251,7 +257,7 @@ public final class LocalDeployment implements AutoCloseable {
      * @throws LocalRedisException when no living node says so, or owns slot 0
      */
     public LocalServer primary() {
-        if (plan.isCluster()) {
+        if (settings.isCluster()) {
             return primary(0);
         }
         Map<LocalServer, Map<String, String>> primaries = dataNodes.stream()
@@ -259,13 +265,13 @@ public final class LocalDeployment implements AutoCloseable {
                 .collect(Collectors.toMap(s -> s, s -> s.info("replication")));
         primaries.values().removeIf(info -> !"master".equals(info.get("role")));
         if (primaries.size() > 1) {
-            List<String> left = primaries.values().stream()
+            List<String> supersededReplicationIds = primaries.values().stream()
                     .map(info -> info.getOrDefault("master_replid2", ""))
                     .toList();
-            primaries.values().removeIf(info -> left.contains(info.get("master_replid")));
+            primaries.values().removeIf(info -> supersededReplicationIds.contains(info.get("master_replid")));
         }
         if (primaries.size() > 1) {
-            int port = watchers.primaryPort();
+            int port = sentinelGroup.primaryPort();
             primaries.keySet().removeIf(s -> s.port() != port);
         }
         return primaries.keySet().stream()
@@ -279,7 +285,7 @@ public final class LocalDeployment implements AutoCloseable {
      * does not answer, the other nodes report what it owns.
      */
     public List<LocalServer> primaries() {
-        return plan.isCluster() ? cluster.primaries() : List.of(primary());
+        return settings.isCluster() ? cluster.primaries() : List.of(primary());
     }
 
     /**
@@ -289,7 +295,7 @@ public final class LocalDeployment implements AutoCloseable {
      */
     public LocalServer primary(int slot) {
         Objects.checkIndex(slot, Cluster.SLOTS);
-        if (!plan.isCluster()) {
+        if (!settings.isCluster()) {
             return primary();
         }
         LocalServer owner = cluster.owners(cluster.views()).get(slot);
@@ -325,14 +331,14 @@ public final class LocalDeployment implements AutoCloseable {
      * @throws LocalRedisException when there is no primary now, or a replica lives and does not follow
      */
     public void flushAll() {
-        Deadline deadline = Deadline.in(plan.startBound);
+        Deadline deadline = Deadline.after(settings.startTimeout);
         for (LocalServer primary : primaries()) {
             primary.command("FLUSHALL");
-            long flushed = offset(primary, "master_repl_offset");
+            long flushOffset = offset(primary, "master_repl_offset");
             for (LocalServer replica : replicas(primary)) {
-                if (!deadline.await(() -> offset(replica, "slave_repl_offset") >= flushed)) {
+                if (!deadline.await(() -> offset(replica, "slave_repl_offset") >= flushOffset)) {
                     throw new LocalRedisException(
-                            replica + " has not flushed what " + primary + " has, within " + deadline.within());
+                            replica + " has not flushed what " + primary + " has, within " + deadline.timeout());
                 }
             }
         }
@@ -352,16 +358,16 @@ public final class LocalDeployment implements AutoCloseable {
      * cluster that answers, sees it.
      */
     public synchronized LocalServer addReplica(LocalServer primary) {
-        mustBeOurs(primary);
-        Deadline deadline = Deadline.in(plan.startBound);
-        if (plan.isCluster()) {
+        requireDataNode(primary);
+        Deadline deadline = Deadline.after(settings.startTimeout);
+        if (settings.isCluster()) {
             return addToCluster(primary, deadline);
         }
-        long before = onlineReplicas(primary);
+        long replicasBefore = onlineReplicas(primary);
         LocalServer replica = startNode(primary, 0, deadline);
         awaitReplicas(primary, List.of(replica), deadline);
         if (!sentinels.isEmpty()) {
-            watchers.awaitComplete((int) before + 1, deadline);
+            sentinelGroup.awaitComplete((int) replicasBefore + 1, deadline);
         }
         return replica;
     }
@@ -384,23 +390,23 @@ public final class LocalDeployment implements AutoCloseable {
      * @throws IllegalStateException when this is not a cluster
      */
     public synchronized LocalServer addShard() {
-        mustBeCluster();
-        Deadline deadline = Deadline.in(plan.startBound);
+        requireCluster();
+        Deadline deadline = Deadline.after(settings.startTimeout);
         LocalServer primary = addToCluster(null, deadline);
-        for (int i = 0; i < plan.replicas; i++) {
+        for (int i = 0; i < settings.replicas; i++) {
             addToCluster(primary, deadline);
         }
         cluster.awaitServing(primary, deadline);
         return primary;
     }
 
-    private void mustBeCluster() {
-        if (!plan.isCluster()) {
+    private void requireCluster() {
+        if (!settings.isCluster()) {
             throw new IllegalStateException("This is not a cluster: start the deployment with LocalRedis.cluster()");
         }
     }
 
-    private void mustBeOurs(LocalServer node) {
+    private void requireDataNode(LocalServer node) {
         if (!dataNodes.contains(node)) {
             throw new IllegalArgumentException(node + " is not a data node of this deployment, or was removed");
         }
@@ -412,11 +418,11 @@ public final class LocalDeployment implements AutoCloseable {
      * @throws IllegalStateException when this is not a cluster
      */
     public SlotMove moveSlots(LocalServer from, LocalServer to, List<Integer> slots) {
-        mustBeCluster();
-        mustBeOurs(from);
-        mustBeOurs(to);
+        requireCluster();
+        requireDataNode(from);
+        requireDataNode(to);
         // The source blocks while it waits for the target. It must not block until the others mark it as failing.
-        return new SlotMove(cluster, from, to, slots, plan.nodeTimeout.dividedBy(2));
+        return new SlotMove(cluster, from, to, slots, settings.nodeTimeout.dividedBy(2));
     }
 
     /** A move of the slots from the first to the last one, both included. */
@@ -432,9 +438,9 @@ public final class LocalDeployment implements AutoCloseable {
      * @throws IllegalArgumentException when it is not a data node of this deployment, or is the primary
      */
     public synchronized void remove(LocalServer replica) {
-        mustBeOurs(replica);
-        Deadline deadline = Deadline.in(plan.startBound);
-        if (plan.isCluster()) {
+        requireDataNode(replica);
+        Deadline deadline = Deadline.after(settings.startTimeout);
+        if (settings.isCluster()) {
             removeFromCluster(replica, deadline);
             return;
         }
@@ -442,19 +448,20 @@ public final class LocalDeployment implements AutoCloseable {
         if (replica.equals(primary)) {
             throw new IllegalArgumentException("Only a replica can be removed; " + replica + " is not one");
         }
-        String gone = "port=" + replica.port() + ",";
+        String replicaPortField = "port=" + replica.port() + ",";
         replica.kill();
         dataNodes.remove(replica);
-        if (!deadline.await(() -> primary.info("replication").values().stream().noneMatch(v -> v.contains(gone)))) {
+        if (!deadline.await(
+                () -> primary.info("replication").values().stream().noneMatch(v -> v.contains(replicaPortField)))) {
             throw new LocalRedisException(primary + " still counts the dead " + replica);
         }
         if (!sentinels.isEmpty()) {
-            watchers.forget((int) onlineReplicas(primary), deadline);
+            sentinelGroup.resetAll((int) onlineReplicas(primary), deadline);
         }
     }
 
     private void removeFromCluster(LocalServer node, Deadline deadline) {
-        if (cluster.primaryIdOf(node) == null && cluster.isNeeded(node)) {
+        if (cluster.primaryIdOf(node) == null && cluster.hasSlotsOrReplicas(node)) {
             throw new IllegalArgumentException("Only a replica, or a primary without slots and replicas, can be"
                     + " removed; " + node + " is neither");
         }
@@ -472,7 +479,7 @@ public final class LocalDeployment implements AutoCloseable {
         if (one.equals(other)) {
             throw new IllegalArgumentException("There is no link from " + one + " to itself");
         }
-        return foundry.network().link(one.name(), other.name());
+        return serverFactory.network().link(one.name(), other.name());
     }
 
     /**
@@ -493,7 +500,7 @@ public final class LocalDeployment implements AutoCloseable {
      * @throws IllegalStateException when the deployment was not started with {@link LocalRedis#links}
      */
     public Link clientLink(LocalServer server) {
-        return foundry.network().link(Network.APPLICATION, server.name());
+        return serverFactory.network().link(Network.APPLICATION, server.name());
     }
 
     /**
@@ -514,49 +521,49 @@ public final class LocalDeployment implements AutoCloseable {
 
     /** The server's product and version, such as "Redis 7.0.15". */
     public String serverVersion() {
-        return foundry.binary().version();
+        return serverFactory.binary().version();
     }
 
     /** Every setting of the servers that is not a default of theirs, for reports; passwords are masked. */
     public List<String> nonDefaultSettings() {
-        Stream<String> files = servers().stream()
+        Stream<String> fromFiles = servers().stream()
                 .flatMap(server -> server.spec().conf().nonDefaults().stream()
                         .map(line -> server.spec().confFile().getFileName() + ": " + line));
-        Stream<String> live = sentinels.stream()
-                .flatMap(s -> s.spec().afterStart().stream())
+        Stream<String> fromCommands = sentinels.stream()
+                .flatMap(s -> s.spec().startupCommands().stream())
                 .map(command -> "sentinel, by command: " + String.join(" ", command));
-        return Stream.concat(files, live).distinct().toList();
+        return Stream.concat(fromFiles, fromCommands).distinct().toList();
     }
 
-    LocalRedis plan() {
-        return plan;
+    LocalRedis settings() {
+        return settings;
     }
 
     @Nullable
     Certificates certificates() {
-        return foundry.certificates();
+        return serverFactory.certificates();
     }
 
-    List<Long> guardianPids() {
-        return foundry.guardianPids();
+    List<Long> reaperPids() {
+        return serverFactory.reaperPids();
     }
 
     /** Ends every process and removes the folder if it is temporary. */
     @Override
     public void close() {
-        end();
+        shutDown();
         try {
-            Runtime.getRuntime().removeShutdownHook(endOfJvm);
+            Runtime.getRuntime().removeShutdownHook(shutdownHook);
         } catch (IllegalStateException e) {
             Objects.requireNonNull(e); // the JVM ends now, and the hook does the same
         }
     }
 
-    private void end() {
-        watchers.leave();
-        List<LocalServer> ours = plan.host == null ? servers() : dataNodes;
-        ours.stream().filter(LocalServer::isAlive).forEach(LocalServer::kill);
-        foundry.close();
+    private void shutDown() {
+        sentinelGroup.stopMonitoring();
+        List<LocalServer> ownServers = settings.sentinelOwner == null ? servers() : dataNodes;
+        ownServers.stream().filter(LocalServer::isAlive).forEach(LocalServer::kill);
+        serverFactory.close();
     }
 
     /** The masked URI. */

@@ -37,11 +37,11 @@ public final class LocalEndpoint implements AutoCloseable {
     private final AtomicLong accepted = new AtomicLong();
     private volatile List<LocalServer> servers;
     /** Only the proxy's thread touches it. */
-    private int turn;
+    private int nextServerIndex;
 
     private LocalEndpoint(EndpointRules rules, List<LocalServer> servers) {
         this.rules = rules;
-        this.servers = checked(servers);
+        this.servers = validateServers(servers);
         this.lease = PortLease.any();
         try {
             this.proxy = new NodeProxy("endpoint-" + lease.port(), lease.port(), this::accept);
@@ -51,15 +51,15 @@ public final class LocalEndpoint implements AutoCloseable {
         }
     }
 
-    /** Starts a plain address. New connections go to these servers by turns. */
+    /** Starts a plain TCP endpoint. New connections go to these servers round-robin. */
     public static LocalEndpoint to(LocalServer... servers) {
         return like(EndpointKind.PLAIN).start(servers);
     }
 
-    /** A plan of an endpoint that begins as a model; {@link Plan#start} starts it. */
+    /** Returns a builder that is preset to simulate the given service; {@link Plan#start} starts the endpoint. */
     public static Plan like(EndpointKind kind) {
         Plan plan = new Plan();
-        String[] history = {"master_replid", "master_replid2", "second_repl_offset"};
+        String[] replicationIdFields = {"master_replid", "master_replid2", "second_repl_offset"};
         return switch (kind) {
             case PLAIN -> plan;
             case ELASTICACHE -> plan.refuse("CONFIG").hideReplicas(true).closeAfterReadonly(true);
@@ -67,7 +67,7 @@ public final class LocalEndpoint implements AutoCloseable {
             case AZURE -> plan.refuse("CONFIG").replaceInInfo("(# Replication\r\nrole:.*\r\n)(?:.+\r\n)*", "$1");
             case REDIS_CLOUD ->
                 plan.refuse("ROLE")
-                        .withoutInfo(history)
+                        .withoutInfo(replicationIdFields)
                         .withoutReplicaLines()
                         .info("master_repl_offset", "0")
                         .keepConnections(true);
@@ -81,7 +81,8 @@ public final class LocalEndpoint implements AutoCloseable {
                 plan.info("master_replid", "0".repeat(40))
                         .info("master_repl_offset", "N/A")
                         .info("second_repl_offset", "N/A");
-            case KVROCKS -> plan.withoutInfo("run_id").withoutInfo(history).withoutReplicaLines();
+            case KVROCKS ->
+                plan.withoutInfo("run_id").withoutInfo(replicationIdFields).withoutReplicaLines();
             case ENVOY ->
                 plan.refuse("CONFIG", "CLIENT", "HELLO", "INFO", "ROLE").keepConnections(true);
             case PREDIXY ->
@@ -98,12 +99,12 @@ public final class LocalEndpoint implements AutoCloseable {
         };
     }
 
-    private List<LocalServer> checked(List<LocalServer> chosen) {
+    private List<LocalServer> validateServers(List<LocalServer> chosen) {
         if (chosen.isEmpty()) {
             throw new IllegalArgumentException(
                     "An endpoint needs at least one server, such as primary() of a deployment");
         }
-        if (rules.readsCommands() && chosen.stream().anyMatch(LocalEndpoint::hasTls)) {
+        if (rules.parsesCommands() && chosen.stream().anyMatch(LocalEndpoint::hasTls)) {
             throw new IllegalArgumentException("This endpoint reads the commands, but " + chosen
                     + " speak TLS. Start the servers without TLS, or use a plain endpoint.");
         }
@@ -114,16 +115,16 @@ public final class LocalEndpoint implements AutoCloseable {
         return server.spec().endpoint().tls() != null;
     }
 
-    private Passage accept(SocketChannel caller, NodeProxy own) throws IOException {
+    private ProxyConnection accept(SocketChannel client, NodeProxy owningProxy) throws IOException {
         accepted.incrementAndGet();
-        return rules.readsCommands()
-                ? new EndpointRelay(caller, own, rules, this::nextServer)
-                : Relay.open(caller, nextServer().port(), link, own);
+        return rules.parsesCommands()
+                ? new EndpointRelay(client, owningProxy, rules, this::nextServer)
+                : Relay.open(client, nextServer().port(), link, owningProxy);
     }
 
     private LocalServer nextServer() {
-        LocalServer next = servers.get(turn);
-        turn = (turn + 1) % servers.size();
+        LocalServer next = servers.get(nextServerIndex);
+        nextServerIndex = (nextServerIndex + 1) % servers.size();
         return next;
     }
 
@@ -162,15 +163,15 @@ public final class LocalEndpoint implements AutoCloseable {
      * name changes. Only an endpoint that {@link Plan#keepConnections keeps connections} takes them along.
      */
     public void moveTo(List<LocalServer> servers) {
-        List<LocalServer> chosen = checked(servers);
-        proxy.change(() -> {
+        List<LocalServer> chosen = validateServers(servers);
+        proxy.runAndRefresh(() -> {
             this.servers = chosen;
-            for (Passage passage : proxy.passages()) {
-                if (passage instanceof EndpointRelay relay) {
-                    relay.leaveAllBut(chosen);
+            for (ProxyConnection connection : proxy.connections()) {
+                if (connection instanceof EndpointRelay relay) {
+                    relay.switchServerUnlessIn(chosen);
                 }
             }
-            turn = 0;
+            nextServerIndex = 0;
         });
     }
 
@@ -181,27 +182,27 @@ public final class LocalEndpoint implements AutoCloseable {
      * @throws LocalRedisException when there is none within a minute
      */
     public LocalServer moveToNewPrimary(LocalDeployment deployment) {
-        List<LocalServer> found = new ArrayList<>();
-        Deadline deadline = Deadline.in(LocalRedis.START_BOUND);
+        List<LocalServer> newPrimary = new ArrayList<>();
+        Deadline deadline = Deadline.after(LocalRedis.DEFAULT_START_TIMEOUT);
         boolean replaced = deadline.await(() -> {
             try {
                 LocalServer primary = deployment.primary();
-                return !servers.contains(primary) && found.add(primary);
+                return !servers.contains(primary) && newPrimary.add(primary);
             } catch (LocalRedisException e) {
                 return false; // the failover is under way
             }
         });
         if (!replaced) {
-            throw new LocalRedisException("No node has replaced " + servers + " as primary within " + deadline.within()
+            throw new LocalRedisException("No node has replaced " + servers + " as primary within " + deadline.timeout()
                     + ". Without Sentinels, promote one with command(\"REPLICAOF\", \"NO\", \"ONE\").");
         }
-        moveTo(found);
-        return found.get(0);
+        moveTo(newPrimary);
+        return newPrimary.get(0);
     }
 
     /** Resets every open connection. New ones are still accepted. */
     public void cutConnections() {
-        proxy.change(() -> proxy.passages().forEach(Passage::abort));
+        proxy.runAndRefresh(() -> proxy.connections().forEach(ProxyConnection::abort));
     }
 
     /** How many connections the endpoint has accepted since its start. */
@@ -212,7 +213,7 @@ public final class LocalEndpoint implements AutoCloseable {
     /** How many connections of clients are open now. */
     public int openConnections() {
         AtomicInteger count = new AtomicInteger();
-        proxy.change(() -> count.set(proxy.passages().size()));
+        proxy.runAndRefresh(() -> count.set(proxy.connections().size()));
         return count.get();
     }
 
@@ -230,7 +231,7 @@ public final class LocalEndpoint implements AutoCloseable {
         return host() + ":" + port();
     }
 
-    /** How an endpoint differs from the servers behind it. Not thread-safe. A plan may be started several times. */
+    /** A builder that defines how an endpoint differs from the servers behind it. Not thread-safe. It may be started several times. */
     public static final class Plan {
         private final EndpointRules rules = new EndpointRules();
 
@@ -242,17 +243,17 @@ public final class LocalEndpoint implements AutoCloseable {
          * @param commands such as "CLIENT" with all its subcommands, or "CLIENT ID"
          */
         public Plan refuse(String... commands) {
-            rules.refused.addAll(names(commands));
+            rules.refusedCommands.addAll(normalizeCommands(commands));
             return this;
         }
 
         /** Closes the connection at these commands, without a reply, once the earlier ones are answered. */
         public Plan closeAt(String... commands) {
-            rules.closing.addAll(names(commands));
+            rules.disconnectingCommands.addAll(normalizeCommands(commands));
             return this;
         }
 
-        private static List<String> names(String... commands) {
+        private static List<String> normalizeCommands(String... commands) {
             for (String command : commands) {
                 if (!command.matches("[\\w.-]{1,64}( [\\w.-]{1,64})?")) {
                     throw new IllegalArgumentException(
@@ -279,7 +280,7 @@ public final class LocalEndpoint implements AutoCloseable {
         /** Removes these fields from INFO. */
         public Plan withoutInfo(String... fields) {
             for (String field : fields) {
-                replaceInInfo(line(field) + "\r\n", "");
+                replaceInInfo(infoLineRegex(field) + "\r\n", "");
             }
             return this;
         }
@@ -289,10 +290,10 @@ public final class LocalEndpoint implements AutoCloseable {
             if (!value.matches("[ -~]*")) {
                 throw new IllegalArgumentException("The value of " + field + " must be one line of ASCII");
             }
-            return replaceInInfo(line(field), Matcher.quoteReplacement(field + ":" + value));
+            return replaceInInfo(infoLineRegex(field), Matcher.quoteReplacement(field + ":" + value));
         }
 
-        private static String line(String field) {
+        private static String infoLineRegex(String field) {
             return "(?m)^" + Pattern.quote(field) + ":.*";
         }
 
@@ -302,7 +303,7 @@ public final class LocalEndpoint implements AutoCloseable {
 
         private Plan replaceInInfo(String regex, String replacement) {
             Pattern pattern = Pattern.compile(regex);
-            rules.infoChanges.add(text -> pattern.matcher(text).replaceAll(replacement));
+            rules.infoRewriters.add(text -> pattern.matcher(text).replaceAll(replacement));
             return this;
         }
 
@@ -321,7 +322,7 @@ public final class LocalEndpoint implements AutoCloseable {
         }
 
         private Plan failWith(String error) {
-            rules.failure = error;
+            rules.upstreamError = error;
             return this;
         }
 

@@ -10,15 +10,15 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * A program beside the servers, such as an application, that can be frozen as they can. Whatever ends this JVM also ends the program,
+ * A child process, such as an application under test, that can be frozen like a local server. Whatever ends this JVM also ends the process,
  * even while it is frozen. It writes to this JVM's stderr. Thread-safe.
  */
 public final class LocalProcess implements AutoCloseable {
-    private final Guardian guardian;
+    private final ProcessReaper reaper;
     private final ServerProcess process;
 
-    private LocalProcess(Guardian guardian, ServerProcess process) {
-        this.guardian = guardian;
+    private LocalProcess(ProcessReaper reaper, ServerProcess process) {
+        this.reaper = reaper;
         this.process = process;
     }
 
@@ -29,16 +29,16 @@ public final class LocalProcess implements AutoCloseable {
      */
     public static LocalProcess start(Function<Path, List<String>> command) {
         Path folder = LocalDeployment.temporaryFolder();
-        Guardian guardian = new Guardian(folder, true);
+        ProcessReaper reaper = new ProcessReaper(folder, true);
         try {
             Files.createDirectory(
                     folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-            return new LocalProcess(guardian, ServerProcess.withPipes(guardian, command.apply(folder)));
+            return new LocalProcess(reaper, ServerProcess.withPipes(reaper, command.apply(folder)));
         } catch (IOException e) {
-            guardian.close();
+            reaper.close();
             throw new LocalRedisException("Cannot make the folder " + folder, e);
         } catch (RuntimeException e) {
-            guardian.close();
+            reaper.close();
             throw e;
         }
     }
@@ -48,19 +48,19 @@ public final class LocalProcess implements AutoCloseable {
         return process.pid();
     }
 
-    /** Leads to its stdin. A write blocks if the program is frozen and the pipe is full. */
+    /** The process's stdin. A write blocks if the process is frozen and the pipe is full. */
     public OutputStream input() {
         return process.input();
     }
 
-    /** Comes from its stdout. */
+    /** The process's stdout. */
     public InputStream output() {
         return process.output();
     }
 
     /** Freezes all its threads with SIGSTOP, and returns when it has stopped. */
     public void pause() {
-        process.stop();
+        process.pause();
     }
 
     /** Lets it go on with SIGCONT. Does nothing to a program that runs. */
@@ -71,6 +71,6 @@ public final class LocalProcess implements AutoCloseable {
     /** Kills it with SIGKILL. */
     @Override
     public void close() {
-        guardian.close();
+        reaper.close();
     }
 }

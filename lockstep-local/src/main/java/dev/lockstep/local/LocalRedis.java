@@ -10,7 +10,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A plan of a deployment, which {@link #start} starts.
+ * A builder for a deployment of real Redis servers on 127.0.0.1, for tests.
  *
  * <pre>{@code
  * try (LocalDeployment redis = LocalRedis.sentinel().password("secret").start()) {
@@ -19,11 +19,11 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>Not thread-safe. A plan may be started several times.
+ * <p>Not thread-safe. One builder (also called a plan) may be started several times.
  */
 public final class LocalRedis {
-    static final Duration START_BOUND = Duration.ofSeconds(60);
-    private static final Set<String> OURS = Set.of(
+    static final Duration DEFAULT_START_TIMEOUT = Duration.ofSeconds(60);
+    private static final Set<String> RESERVED_DIRECTIVES = Set.of(
             "port",
             "tls-port",
             "bind",
@@ -67,7 +67,7 @@ public final class LocalRedis {
 
     /** The deployment whose Sentinels also watch this one; null if this one has its own Sentinels, or none. */
     @Nullable
-    LocalDeployment host;
+    LocalDeployment sentinelOwner;
 
     @Nullable
     Path serverBin;
@@ -77,7 +77,7 @@ public final class LocalRedis {
 
     Duration downAfter = Duration.ofMillis(1_500);
     Duration failoverTimeout = Duration.ofSeconds(10);
-    Duration startBound = START_BOUND;
+    Duration startTimeout = DEFAULT_START_TIMEOUT;
     Duration nodeTimeout = Duration.ofSeconds(1);
     boolean fullCoverage = true;
     boolean quickDemotion;
@@ -86,7 +86,7 @@ public final class LocalRedis {
     List<String> config = new ArrayList<>();
 
     /** The earlier port of each server, by its name. */
-    final Map<String, Integer> portsBefore = new HashMap<>();
+    final Map<String, Integer> previousPorts = new HashMap<>();
 
     private LocalRedis() {}
 
@@ -117,25 +117,25 @@ public final class LocalRedis {
         if (!isCluster()) {
             throw new IllegalArgumentException("Only a cluster has shards: begin the plan with LocalRedis.cluster()");
         }
-        shards = within(1, 100, count, "shards");
+        shards = requireInRange(1, 100, count, "shards");
         return this;
     }
 
     /** How many replicas each primary has, from 0. */
     public LocalRedis replicas(int count) {
-        replicas = within(0, 100, count, "replicas");
+        replicas = requireInRange(0, 100, count, "replicas");
         return this;
     }
 
     /** How many Sentinels watch. */
     public LocalRedis sentinels(int count) {
-        sentinels = within(0, 100, count, "sentinels");
+        sentinels = requireInRange(0, 100, count, "sentinels");
         return this;
     }
 
     /** How many Sentinels must miss the primary before a failover; a majority must agree to it in any case. */
     public LocalRedis quorum(int count) {
-        quorum = within(1, 100, count, "quorum");
+        quorum = requireInRange(1, 100, count, "quorum");
         return this;
     }
 
@@ -153,7 +153,7 @@ public final class LocalRedis {
         if (other.sentinels().isEmpty()) {
             throw new IllegalArgumentException(other + " has no sentinels: start it with LocalRedis.sentinel()");
         }
-        host = other;
+        sentinelOwner = other;
         return this;
     }
 
@@ -169,7 +169,7 @@ public final class LocalRedis {
 
     /** The password of all data nodes; the Sentinels know it too. */
     public LocalRedis password(String secret) {
-        password = checked("password", secret);
+        password = requireUnquotedToken("password", secret);
         return this;
     }
 
@@ -180,13 +180,13 @@ public final class LocalRedis {
      * has it: {@code user("app", "secret").config("user", "default off")}.
      */
     public LocalRedis user(String name, String secret) {
-        user = new Login(checked("user name", name), checked("password", secret));
+        user = new Login(requireUnquotedToken("user name", name), requireUnquotedToken("password", secret));
         return this;
     }
 
     /** The password of the Sentinels. */
     public LocalRedis sentinelPassword(String secret) {
-        sentinelPassword = checked("password", secret);
+        sentinelPassword = requireUnquotedToken("password", secret);
         return this;
     }
 
@@ -202,7 +202,7 @@ public final class LocalRedis {
      * or 0, all servers do.
      */
     public LocalRedis port(int first) {
-        port = within(0, 65_535, first, "port");
+        port = requireInRange(0, 65_535, first, "port");
         return this;
     }
 
@@ -276,7 +276,7 @@ public final class LocalRedis {
 
     /** How long {@link #start} may take; 60 s if not set. */
     public LocalRedis startWithin(Duration time) {
-        startBound = time;
+        startTimeout = time;
         return this;
     }
 
@@ -288,7 +288,7 @@ public final class LocalRedis {
         if (!name.matches("[a-z0-9-]+") || value.isBlank() || value.chars().anyMatch(c -> c < ' ')) {
             throw new IllegalArgumentException("Expected one line of redis.conf, got '" + name + " " + value + "'");
         }
-        if (OURS.contains(name)) {
+        if (RESERVED_DIRECTIVES.contains(name)) {
             throw new IllegalArgumentException("'" + name + "' is set by the deployment itself; see LocalRedis for what"
                     + " can be chosen (password, port, dir, replicas)");
         }
@@ -304,36 +304,36 @@ public final class LocalRedis {
      *     deployment is not complete in time; nothing is left running then
      */
     public LocalDeployment start() {
-        return startAgain(Map.of());
+        return startOnPorts(Map.of());
     }
 
     /** Starts servers on the ports that those of the same names had before, as far as they are free. */
-    LocalDeployment startAgain(Map<String, Integer> before) {
+    LocalDeployment startOnPorts(Map<String, Integer> portsByName) {
         LocalRedis plan = copy();
-        plan.portsBefore.putAll(before);
-        if (host != null) {
-            plan.takeSentinelsOf(host);
+        plan.previousPorts.putAll(portsByName);
+        if (sentinelOwner != null) {
+            plan.copySentinelSettings(sentinelOwner);
         }
-        return plan.startOnce();
+        return plan.validateAndStart();
     }
 
     /** Takes the Sentinels' settings from the deployment that runs them. */
-    private void takeSentinelsOf(LocalDeployment other) {
-        LocalRedis theirs = other.plan();
-        if (tls != theirs.tls) {
-            throw new IllegalArgumentException("Sentinels speak TLS with all servers or with none; tls(" + theirs.tls
-                    + ") is what " + other + " was started with");
+    private void copySentinelSettings(LocalDeployment other) {
+        LocalRedis ownerSettings = other.settings();
+        if (tls != ownerSettings.tls) {
+            throw new IllegalArgumentException("Sentinels speak TLS with all servers or with none; tls("
+                    + ownerSettings.tls + ") is what " + other + " was started with");
         }
         if (links || port != 0) {
             throw new IllegalArgumentException(
                     "links(true) and port(…) need sentinels of this deployment's own, without sentinelsOf(…)");
         }
         sentinels = other.sentinels().size();
-        sentinelPassword = theirs.sentinelPassword;
-        quickDemotion = theirs.quickDemotion;
+        sentinelPassword = ownerSettings.sentinelPassword;
+        quickDemotion = ownerSettings.quickDemotion;
     }
 
-    private LocalDeployment startOnce() {
+    private LocalDeployment validateAndStart() {
         if (sentinels > 0 && (quorum < 1 || quorum > sentinels)) {
             throw new IllegalArgumentException(
                     "The quorum must be between 1 and the " + sentinels + " sentinels; got " + quorum);
@@ -390,12 +390,12 @@ public final class LocalRedis {
         copy.password = password;
         copy.user = user;
         copy.sentinelPassword = sentinelPassword;
-        copy.host = host;
+        copy.sentinelOwner = sentinelOwner;
         copy.serverBin = serverBin;
         copy.dir = dir;
         copy.downAfter = downAfter;
         copy.failoverTimeout = failoverTimeout;
-        copy.startBound = startBound;
+        copy.startTimeout = startTimeout;
         copy.nodeTimeout = nodeTimeout;
         copy.fullCoverage = fullCoverage;
         copy.quickDemotion = quickDemotion;
@@ -405,21 +405,21 @@ public final class LocalRedis {
         return copy;
     }
 
-    private static int within(int lowest, int highest, int value, String what) {
-        if (value < lowest || value > highest) {
+    private static int requireInRange(int min, int max, int value, String settingName) {
+        if (value < min || value > max) {
             throw new IllegalArgumentException(
-                    what + " must be between " + lowest + " and " + highest + "; got " + value);
+                    settingName + " must be between " + min + " and " + max + "; got " + value);
         }
         return value;
     }
 
-    /** Sentinel writes such words into its file without quotes, so only those that need none survive its restart. */
-    private static String checked(String what, String word) {
-        if (!word.matches("[!-~&&[^\"'\\\\]]{1,512}")) {
+    /** Sentinel writes these values into its file without quotes, so only those that need none survive its restart. */
+    private static String requireUnquotedToken(String settingName, String token) {
+        if (!token.matches("[!-~&&[^\"'\\\\]]{1,512}")) {
             throw new IllegalArgumentException(
-                    "A " + what + " here is 1 to 512 printable ASCII characters without spaces,"
+                    "A " + settingName + " here is 1 to 512 printable ASCII characters without spaces,"
                             + " quotes or backslashes, because redis-server cannot keep others in its files");
         }
-        return word;
+        return token;
     }
 }

@@ -1,6 +1,6 @@
 package dev.lockstep.local;
 
-/** A local deployment could not do what it was asked; the message says what was seen and what to do next. */
+/** Thrown when an operation on a local test deployment fails. The message describes the failure and what to do next. */
 public final class LocalRedisException extends RuntimeException {
     public LocalRedisException(String message) {
         super(message);

@@ -33,20 +33,20 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  */
 public final class LocalRedisExtension
         implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterEachCallback, ParameterResolver {
-    private static final int LINES = 50;
+    private static final int LOG_TAIL_LINES = 50;
 
     private final LocalRedis plan;
-    private boolean fresh;
-    private boolean lasting;
-    private boolean flushed;
-    private int classesInside;
-    private Map<String, Integer> ports = Map.of();
+    private boolean freshPerTest;
+    private boolean keptForWholeRun;
+    private boolean flushPerTest;
+    private int activeClasses;
+    private Map<String, Integer> previousPorts = Map.of();
     private @Nullable LocalDeployment deployment;
 
     /** The deployments of {@link #freshForEachTest}, by test. Several may run at the same time. */
-    private final Map<String, Own> own = new ConcurrentHashMap<>();
+    private final Map<String, TestDeployment> deploymentsByTest = new ConcurrentHashMap<>();
 
-    private record Own(LocalDeployment deployment, Thread thread) {}
+    private record TestDeployment(LocalDeployment deployment, Thread thread) {}
 
     /** One standalone server; for {@code @ExtendWith}. */
     public LocalRedisExtension() {
@@ -79,7 +79,7 @@ public final class LocalRedisExtension
 
     /** Gives every test a deployment of its own, which its faults cannot spoil for the next. */
     public LocalRedisExtension freshForEachTest() {
-        fresh = true;
+        freshPerTest = true;
         return this;
     }
 
@@ -90,13 +90,13 @@ public final class LocalRedisExtension
      * start JUnit several times in one JVM.
      */
     public LocalRedisExtension forTheWholeRun() {
-        lasting = true;
+        keptForWholeRun = true;
         return this;
     }
 
     /** Deletes all keys before each test, with {@link LocalDeployment#flushAll}; for tests that run one after another. */
     public LocalRedisExtension flushedForEachTest() {
-        flushed = true;
+        flushPerTest = true;
         return this;
     }
 
@@ -106,14 +106,14 @@ public final class LocalRedisExtension
      * @throws IllegalStateException when none runs
      */
     public LocalDeployment deployment() {
-        return fresh ? own() : shared();
+        return freshPerTest ? currentTestDeployment() : sharedDeployment();
     }
 
-    private LocalDeployment own() {
-        List<Own> running = List.copyOf(own.values());
-        for (Own each : running) {
-            if (running.size() == 1 || each.thread().equals(Thread.currentThread())) {
-                return each.deployment();
+    private LocalDeployment currentTestDeployment() {
+        List<TestDeployment> running = List.copyOf(deploymentsByTest.values());
+        for (TestDeployment candidate : running) {
+            if (running.size() == 1 || candidate.thread().equals(Thread.currentThread())) {
+                return candidate.deployment();
             }
         }
         throw new IllegalStateException(
@@ -124,8 +124,8 @@ public final class LocalRedisExtension
                                 + " belongs to none of them: have the test method take it as a parameter, and pass it on");
     }
 
-    private synchronized LocalDeployment shared() {
-        if (deployment == null && isLasting()) {
+    private synchronized LocalDeployment sharedDeployment() {
+        if (deployment == null && isKeptForWholeRun()) {
             deployment = plan.start();
         }
         if (deployment == null) {
@@ -134,11 +134,11 @@ public final class LocalRedisExtension
         return deployment;
     }
 
-    private boolean isLasting() {
-        if (lasting && fresh) {
+    private boolean isKeptForWholeRun() {
+        if (keptForWholeRun && freshPerTest) {
             throw new IllegalStateException("A deployment is either freshForEachTest() or forTheWholeRun()");
         }
-        return lasting;
+        return keptForWholeRun;
     }
 
     /** The URI of the deployment of the running test, passwords included. */
@@ -148,38 +148,38 @@ public final class LocalRedisExtension
 
     @Override
     public synchronized void beforeAll(ExtensionContext context) {
-        classesInside++; // JUnit also calls this for a nested class
-        if (isLasting()) {
+        activeClasses++; // JUnit also calls this for a nested class
+        if (isKeptForWholeRun()) {
             deployment();
-        } else if (!fresh && deployment == null) {
-            deployment = plan.startAgain(ports);
+        } else if (!freshPerTest && deployment == null) {
+            deployment = plan.startOnPorts(previousPorts);
         }
     }
 
     @Override
     public void beforeEach(ExtensionContext context) {
-        if (isLasting() || !fresh) {
-            prepare();
+        if (isKeptForWholeRun() || !freshPerTest) {
+            prepareSharedDeployment();
         } else {
-            own.put(context.getUniqueId(), new Own(plan.start(), Thread.currentThread()));
+            deploymentsByTest.put(context.getUniqueId(), new TestDeployment(plan.start(), Thread.currentThread()));
         }
     }
 
-    private synchronized void prepare() {
-        if (lasting && classesInside == 0) {
+    private synchronized void prepareSharedDeployment() {
+        if (keptForWholeRun && activeClasses == 0) {
             throw new IllegalStateException("forTheWholeRun() needs a static field: this one is new for each test");
         }
         if (deployment == null) {
             deployment = plan.start();
         }
-        if (flushed) {
+        if (flushPerTest) {
             deployment.flushAll();
         }
     }
 
     @Override
     public void afterEach(ExtensionContext context) {
-        Own ended = own.remove(context.getUniqueId());
+        TestDeployment ended = deploymentsByTest.remove(context.getUniqueId());
         if (ended == null) {
             afterShared(context);
         } else {
@@ -192,25 +192,26 @@ public final class LocalRedisExtension
         if (deployment != null) {
             addLogs(context, deployment);
         }
-        if (classesInside == 0) {
+        if (activeClasses == 0) {
             stop();
         }
     }
 
-    private static void addLogs(ExtensionContext context, LocalDeployment of) {
-        context.getExecutionException().ifPresent(failure -> failure.addSuppressed(new ServerLogs(of)));
+    private static void addLogs(ExtensionContext context, LocalDeployment testDeployment) {
+        context.getExecutionException().ifPresent(failure -> failure.addSuppressed(new ServerLogs(testDeployment)));
     }
 
     @Override
     public synchronized void afterAll(ExtensionContext context) {
-        if (--classesInside == 0) {
+        if (--activeClasses == 0) {
             stop();
         }
     }
 
     private void stop() {
-        if (deployment != null && !lasting) {
-            ports = deployment.servers().stream().collect(Collectors.toMap(LocalServer::name, LocalServer::port));
+        if (deployment != null && !keptForWholeRun) {
+            previousPorts =
+                    deployment.servers().stream().collect(Collectors.toMap(LocalServer::name, LocalServer::port));
             deployment.close();
             deployment = null;
         }
@@ -223,7 +224,7 @@ public final class LocalRedisExtension
 
     @Override
     public LocalDeployment resolveParameter(ParameterContext parameter, ExtensionContext context) {
-        Own ofTest = own.get(context.getUniqueId());
+        TestDeployment ofTest = deploymentsByTest.get(context.getUniqueId());
         return ofTest != null ? ofTest.deployment() : deployment();
     }
 
@@ -240,7 +241,7 @@ public final class LocalRedisExtension
                         .append(server)
                         .append(server.isAlive() ? "" : ", dead")
                         .append('\n')
-                        .append(server.logTail(LINES));
+                        .append(server.logTail(LOG_TAIL_LINES));
             }
             return text.toString();
         }

@@ -26,23 +26,24 @@ import org.slf4j.LoggerFactory;
  */
 public final class LocalServer {
     private static final Logger LOG = LoggerFactory.getLogger(LocalServer.class);
-    private static final Duration COMMAND_BOUND = Duration.ofSeconds(5);
-    private static final Duration PROBE_BOUND = Duration.ofMillis(500);
-    private static final int LAST_WORDS = 20;
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration PROBE_TIMEOUT = Duration.ofMillis(500);
+    private static final int LOG_TAIL_LINES = 20;
     /** Replies to PING that waiting will not change. */
-    private static final Pattern REFUSAL = Pattern.compile("(NOAUTH|WRONGPASS|NOPERM|ERR AUTH)\\b.*", Pattern.DOTALL);
+    private static final Pattern AUTH_ERROR =
+            Pattern.compile("(NOAUTH|WRONGPASS|NOPERM|ERR AUTH)\\b.*", Pattern.DOTALL);
 
     private final ServerSpec spec;
     private final ServerBinary binary;
-    private final Guardian guardian;
+    private final ProcessReaper reaper;
     private final List<NodeProxy> proxies;
     private volatile @Nullable ServerProcess process;
     private long killedPid;
 
-    LocalServer(ServerSpec spec, ServerBinary binary, Guardian guardian, List<NodeProxy> proxies) {
+    LocalServer(ServerSpec spec, ServerBinary binary, ProcessReaper reaper, List<NodeProxy> proxies) {
         this.spec = spec;
         this.binary = binary;
-        this.guardian = guardian;
+        this.reaper = reaper;
         this.proxies = List.copyOf(proxies);
     }
 
@@ -63,12 +64,12 @@ public final class LocalServer {
 
     /** The port that is announced to clients and other servers. */
     public int port() {
-        return spec.ports().told();
+        return spec.ports().announced();
     }
 
     /** The port on which the process itself listens. A connection to it bypasses any link and its faults. */
     public int directPort() {
-        return spec.ports().own();
+        return spec.ports().direct();
     }
 
     /** The id of the current process, or of the last one. */
@@ -104,37 +105,37 @@ public final class LocalServer {
     }
 
     private void launch(Deadline deadline, List<String> arguments) {
-        List<String> line = Stream.concat(spec.commandLine(binary).stream(), arguments.stream())
+        List<String> commandLine = Stream.concat(spec.commandLine(binary).stream(), arguments.stream())
                 .toList();
-        ServerProcess started = ServerProcess.start(guardian, line, spec.folder(), spec.log());
+        ServerProcess started = ServerProcess.start(reaper, commandLine, spec.folder(), spec.log());
         process = started;
-        var unused = started.onExit().thenRun(() -> ended(started));
-        AtomicReference<String> answer = new AtomicReference<>("");
-        boolean ready = deadline.await(() -> !started.isAlive() || isFinal(answer.updateAndGet(a -> ping())));
+        var unused = started.onExit().thenRun(() -> onProcessExited(started));
+        AtomicReference<String> pingReply = new AtomicReference<>("");
+        boolean ready = deadline.await(() -> !started.isAlive() || isConclusive(pingReply.updateAndGet(a -> ping())));
         if (!started.isAlive()) {
             throw new LocalRedisException(
-                    this + " ended with " + started.exitCode() + " while it started:\n" + logTail(LAST_WORDS));
+                    this + " ended with " + started.exitCode() + " while it started:\n" + logTail(LOG_TAIL_LINES));
         }
-        if (REFUSAL.matcher(answer.get()).matches()) {
-            throw new LocalRedisException(this + " refuses the user that asks it: " + answer.get()
+        if (AUTH_ERROR.matcher(pingReply.get()).matches()) {
+            throw new LocalRedisException(this + " refuses the user that asks it: " + pingReply.get()
                     + "\nIf its default user is off or has fewer permissions, name another one"
                     + " with LocalRedis.user(name, password).");
         }
         if (!ready) {
-            throw new LocalRedisException(this + " did not answer PING with PONG within " + deadline.within()
-                    + ", last with '" + answer.get() + "'. The last lines of its log:\n" + logTail(LAST_WORDS));
+            throw new LocalRedisException(this + " did not answer PING with PONG within " + deadline.timeout()
+                    + ", last with '" + pingReply.get() + "'. The last lines of its log:\n" + logTail(LOG_TAIL_LINES));
         }
-        for (List<String> command : spec.afterStart()) {
+        for (List<String> command : spec.startupCommands()) {
             command(command.toArray(String[]::new));
         }
-        listen();
+        openProxies();
     }
 
-    private static boolean isFinal(String answer) {
-        return answer.equals("PONG") || REFUSAL.matcher(answer).matches();
+    private static boolean isConclusive(String pingReply) {
+        return pingReply.equals("PONG") || AUTH_ERROR.matcher(pingReply).matches();
     }
 
-    private void listen() {
+    private void openProxies() {
         try {
             for (NodeProxy proxy : proxies) {
                 proxy.open();
@@ -147,20 +148,20 @@ public final class LocalServer {
     }
 
     private void stopListening() {
-        proxies.forEach(NodeProxy::shut);
+        proxies.forEach(NodeProxy::stopListening);
     }
 
     /** Logs a server that has ended without being killed by this class. Otherwise that is a fault like any other. */
-    private synchronized void ended(ServerProcess which) {
-        if (which == process && which.pid() != killedPid) {
+    private synchronized void onProcessExited(ServerProcess exited) {
+        if (exited == process && exited.pid() != killedPid) {
             stopListening();
-            LOG.warn("{} ended by itself with {}:\n{}", this, which.exitCode(), logTail(LAST_WORDS));
+            LOG.warn("{} ended by itself with {}:\n{}", this, exited.exitCode(), logTail(LOG_TAIL_LINES));
         }
     }
 
     private String ping() {
         try {
-            return String.valueOf(spec.endpoint().call(PROBE_BOUND, "PING"));
+            return String.valueOf(spec.endpoint().call(PROBE_TIMEOUT, "PING"));
         } catch (IOException e) {
             return String.valueOf(e.getMessage()); // not listening yet, or loading its data
         }
@@ -180,7 +181,7 @@ public final class LocalServer {
      * @throws LocalRedisException when the process is dead
      */
     public synchronized void pause() {
-        process().stop();
+        process().pause();
     }
 
     /**
@@ -198,7 +199,7 @@ public final class LocalServer {
      */
     public synchronized void restart() {
         kill();
-        launch(Deadline.in(LocalRedis.START_BOUND), List.of());
+        launch(Deadline.after(LocalRedis.DEFAULT_START_TIMEOUT), List.of());
     }
 
     /**
@@ -214,7 +215,7 @@ public final class LocalServer {
     public synchronized void restartEmpty(List<String> arguments) {
         kill();
         try {
-            if (spec.sentinel()) {
+            if (spec.isSentinel()) {
                 spec.conf().write(spec.confFile());
             } else {
                 deleteData();
@@ -222,7 +223,7 @@ public final class LocalServer {
         } catch (IOException e) {
             throw new LocalRedisException("Cannot empty " + spec.folder(), e);
         }
-        launch(Deadline.in(LocalRedis.START_BOUND), arguments);
+        launch(Deadline.after(LocalRedis.DEFAULT_START_TIMEOUT), arguments);
     }
 
     /**
@@ -246,7 +247,7 @@ public final class LocalServer {
         } catch (IOException e) {
             throw new LocalRedisException("Cannot cut the AOF in " + spec.folder(), e);
         }
-        launch(Deadline.in(LocalRedis.START_BOUND), List.of());
+        launch(Deadline.after(LocalRedis.DEFAULT_START_TIMEOUT), List.of());
     }
 
     private void deleteData() throws IOException {
@@ -279,18 +280,18 @@ public final class LocalServer {
      * @throws LocalRedisException when the server answers with an error, or not within 5 s
      */
     public @Nullable Object command(String... command) {
-        return command(COMMAND_BOUND, command);
+        return command(COMMAND_TIMEOUT, command);
     }
 
     @Nullable
-    Object command(Duration bound, String... command) {
+    Object command(Duration timeout, String... command) {
         try {
-            return spec.endpoint().call(bound, command);
+            return spec.endpoint().call(timeout, command);
         } catch (RespConnection.ErrorReply e) {
             throw new LocalRedisException(this + " answers " + command[0] + " with: " + e.getMessage(), e);
         } catch (IOException e) {
             throw new LocalRedisException(
-                    this + " does not answer " + command[0] + " within " + bound + ": " + e.getMessage(), e);
+                    this + " does not answer " + command[0] + " within " + timeout + ": " + e.getMessage(), e);
         }
     }
 
@@ -301,19 +302,20 @@ public final class LocalServer {
      * @param command its name, such as GET
      */
     public long calls(String command) {
-        Pattern counted = Pattern.compile(
+        Pattern callsPattern = Pattern.compile(
                 "^cmdstat_" + Pattern.quote(command) + "(?:\\|[^:]*)?:calls=(\\d+)",
                 Pattern.CASE_INSENSITIVE | Pattern.MULTILINE);
-        return counted.matcher(String.valueOf(command("INFO", "commandstats")))
+        return callsPattern
+                .matcher(String.valueOf(command("INFO", "commandstats")))
                 .results()
-                .mapToLong(found -> Long.parseLong(found.group(1)))
+                .mapToLong(match -> Long.parseLong(match.group(1)))
                 .sum();
     }
 
     /** A section of INFO as a map; empty when the server does not answer soon. */
     Map<String, String> info(String section) {
         try {
-            return fields(String.valueOf(command(PROBE_BOUND, "INFO", section)));
+            return parseFields(String.valueOf(command(PROBE_TIMEOUT, "INFO", section)));
         } catch (LocalRedisException e) {
             LOG.debug("No INFO from {}", this, e);
             return Map.of();
@@ -321,7 +323,7 @@ public final class LocalServer {
     }
 
     /** The lines "name:value" of a text. */
-    static Map<String, String> fields(String text) {
+    static Map<String, String> parseFields(String text) {
         Map<String, String> fields = new LinkedHashMap<>();
         text.lines().filter(line -> line.indexOf(':') > 0).forEach(line -> {
             int colon = line.indexOf(':');

@@ -9,8 +9,7 @@ import org.jspecify.annotations.Nullable;
  * @param user null for the default user
  */
 record Login(@Nullable String user, String password) {
-    /** What follows AUTH. */
-    List<String> words() {
+    List<String> authArguments() {
         return user == null ? List.of(password) : List.of(user, password);
     }
 }

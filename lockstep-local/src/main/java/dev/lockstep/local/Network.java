@@ -16,6 +16,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
  */
 final class Network implements AutoCloseable {
     static final String APPLICATION = "app";
+    /** A client that binds to this address bypasses the faults of the application's links. */
     static final String NEAR_ADDRESS = "127.0.0.2";
 
     private final Map<String, String> namesByAddress = new ConcurrentHashMap<>();
@@ -31,10 +32,12 @@ final class Network implements AutoCloseable {
     }
 
     /** A proxy in front of one port of a server. Its thread is named after the port's purpose. */
-    NodeProxy proxy(String thread, String server, int port, int target) {
+    NodeProxy createProxy(String threadName, String server, int port, int targetPort) {
         try {
             NodeProxy proxy = new NodeProxy(
-                    thread, port, (caller, own) -> Relay.open(caller, target, linkOf(server, caller), own));
+                    threadName,
+                    port,
+                    (caller, owningProxy) -> Relay.open(caller, targetPort, linkOf(server, caller), owningProxy));
             proxies.add(proxy);
             return proxy;
         } catch (IOException e) {
@@ -44,14 +47,14 @@ final class Network implements AutoCloseable {
 
     private Link linkOf(String server, SocketChannel caller) {
         String address = caller.socket().getInetAddress().getHostAddress();
-        String stranger = address.equals(NEAR_ADDRESS) ? "near" : APPLICATION;
-        return link(namesByAddress.getOrDefault(address, stranger), server);
+        String nonServerName = address.equals(NEAR_ADDRESS) ? "near" : APPLICATION;
+        return link(namesByAddress.getOrDefault(address, nonServerName), server);
     }
 
     /** The link between two names, in whichever order. */
     Link link(String one, String other) {
         String name = one.compareTo(other) < 0 ? one + " - " + other : other + " - " + one;
-        return links.computeIfAbsent(name, n -> new Link(n, () -> proxies.forEach(NodeProxy::faultsChanged)));
+        return links.computeIfAbsent(name, n -> new Link(n, () -> proxies.forEach(NodeProxy::onFaultsChanged)));
     }
 
     @Override

@@ -21,40 +21,40 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A port that carries bytes between its callers and a server: that of one server, or of a {@link LocalEndpoint}.
+ * A single-threaded NIO proxy for one port, in front of a test server or as a {@link LocalEndpoint}, through which network faults are
+ * injected.
  *
- * <p>It behaves like the server's own address: while the server is dead it does not listen, and the end of a connection
- * passes through; while the server is frozen it accepts and fills up. One thread does all the work; other threads only
- * set {@link LinkFaults} and give it tasks.
+ * <p>It behaves like the server's own address: while the server is dead it does not listen, and a connection's close is passed on; while
+ * the server is frozen it accepts connections and its buffers fill up. Other threads only set {@link LinkFaults} and submit tasks.
  */
 final class NodeProxy implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeProxy.class);
     private static final int BACKLOG = 511; // as redis-server
-    private static final Duration SHUT_BOUND = Duration.ofSeconds(5);
+    private static final Duration SHUTDOWN_TIMEOUT = Duration.ofSeconds(5);
 
     private final int port;
-    private final Opener opener;
+    private final ConnectionFactory connectionFactory;
     private final Thread thread;
     private final Selector selector = Selector.open();
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
-    private final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
+    private final CompletableFuture<@Nullable Void> terminated = new CompletableFuture<>();
 
     // Only the proxy's own thread touches these.
     private final ByteBuffer buffer = ByteBuffer.allocateDirect(64 * 1024);
-    private final Set<Passage> relays = new LinkedHashSet<>();
-    private final Map<Passage, Long> dueNanos = new HashMap<>();
+    private final Set<ProxyConnection> connections = new LinkedHashSet<>();
+    private final Map<ProxyConnection, Long> dueNanosByConnection = new HashMap<>();
     private @Nullable ServerSocketChannel listener;
-    private boolean changed;
+    private boolean pumpAllRequested;
     private boolean closed;
 
-    /** Decides where a new caller goes. Runs on the proxy's thread. */
-    interface Opener {
-        Passage open(SocketChannel caller, NodeProxy proxy) throws IOException;
+    /** Connects a newly accepted client to its server. Runs on the proxy's thread. */
+    interface ConnectionFactory {
+        ProxyConnection open(SocketChannel client, NodeProxy proxy) throws IOException;
     }
 
-    NodeProxy(String server, int port, Opener opener) throws IOException {
+    NodeProxy(String server, int port, ConnectionFactory connectionFactory) throws IOException {
         this.port = port;
-        this.opener = opener;
+        this.connectionFactory = connectionFactory;
         thread = new Thread(this::run, "lockstep-proxy-" + server);
         thread.setDaemon(true);
         thread.start();
@@ -64,32 +64,32 @@ final class NodeProxy implements AutoCloseable {
         ServerSocketChannel opened = ServerSocketChannel.open();
         opened.bind(PortLease.loopback(port), BACKLOG);
         opened.configureBlocking(false);
-        inLoop(() -> {
+        runInLoop(() -> {
             opened.register(selector, SelectionKey.OP_ACCEPT);
             listener = opened;
         });
-        if (ended.isDone()) {
+        if (terminated.isDone()) {
             opened.close(); // the deployment was closed meanwhile
         }
     }
 
     /** Stops listening, so new callers are refused. Open connections end when their server or caller does. */
-    void shut() {
+    void stopListening() {
         try {
-            inLoop(this::closeListener);
+            runInLoop(this::closeListener);
         } catch (IOException e) {
             throw new LocalRedisException("Cannot stop listening on port " + port, e);
         }
         // A process that is being started has inherited the socket, and listens too until it closes it.
-        if (!Deadline.in(SHUT_BOUND).await(this::refuses)) {
+        if (!Deadline.after(SHUTDOWN_TIMEOUT).await(this::refusesConnections)) {
             throw new LocalRedisException(
-                    "Port " + port + " still accepts callers " + SHUT_BOUND + " after it was closed");
+                    "Port " + port + " still accepts callers " + SHUTDOWN_TIMEOUT + " after it was closed");
         }
     }
 
-    private boolean refuses() {
-        try (SocketChannel caller = SocketChannel.open(PortLease.loopback(port))) {
-            return !caller.isConnected();
+    private boolean refusesConnections() {
+        try (SocketChannel client = SocketChannel.open(PortLease.loopback(port))) {
+            return !client.isConnected();
         } catch (IOException e) {
             return true;
         }
@@ -106,12 +106,12 @@ final class NodeProxy implements AutoCloseable {
     @Override
     public void close() {
         try {
-            inLoop(() -> {
+            runInLoop(() -> {
                 closeListener();
-                passages().forEach(Passage::abort);
+                connections().forEach(ProxyConnection::abort);
                 closed = true;
             });
-            thread.join(SHUT_BOUND.toMillis());
+            thread.join(SHUTDOWN_TIMEOUT.toMillis());
         } catch (IOException e) {
             LOG.warn("Cannot close the proxy on port {}", port, e);
         } catch (InterruptedException e) {
@@ -119,31 +119,31 @@ final class NodeProxy implements AutoCloseable {
         }
     }
 
-    /** Only for the proxy's own thread, as are {@link #passages} and {@link #forget}. */
+    /** Only for the proxy's own thread, as are {@link #connections} and {@link #removeConnection}. */
     Selector selector() {
         return selector;
     }
 
-    List<Passage> passages() {
-        return List.copyOf(relays);
+    List<ProxyConnection> connections() {
+        return List.copyOf(connections);
     }
 
-    void forget(Passage passage) {
-        relays.remove(passage);
-        dueNanos.remove(passage);
+    void removeConnection(ProxyConnection connection) {
+        connections.remove(connection);
+        dueNanosByConnection.remove(connection);
     }
 
-    /** Makes the proxy look at the faults again; when this returns, no byte passes that should not. */
-    void faultsChanged() {
-        change(() -> {});
+    /** Makes the proxy re-read the faults; when this returns, no byte passes that should not. */
+    void onFaultsChanged() {
+        runAndRefresh(() -> {});
     }
 
-    /** Runs a task on the proxy's thread and waits for it. Then the proxy looks at every connection again. */
-    void change(Runnable task) {
+    /** Runs a task on the proxy's thread and waits for it. The proxy then services every connection again. */
+    void runAndRefresh(Runnable task) {
         try {
-            inLoop(() -> {
+            runInLoop(() -> {
                 task.run();
-                changed = true;
+                pumpAllRequested = true;
             });
         } catch (IOException e) {
             throw new AssertionError(e); // a Runnable throws none
@@ -154,7 +154,7 @@ final class NodeProxy implements AutoCloseable {
         void run() throws IOException;
     }
 
-    private void inLoop(Task task) throws IOException {
+    private void runInLoop(Task task) throws IOException {
         CompletableFuture<@Nullable IOException> done = new CompletableFuture<>();
         tasks.add(() -> {
             try {
@@ -165,7 +165,7 @@ final class NodeProxy implements AutoCloseable {
             }
         });
         selector.wakeup();
-        CompletableFuture.anyOf(done, ended).join();
+        CompletableFuture.anyOf(done, terminated).join();
         IOException failure = done.getNow(null);
         if (failure != null) {
             throw failure;
@@ -174,77 +174,80 @@ final class NodeProxy implements AutoCloseable {
 
     private void run() {
         try (selector) {
-            long nextDue = Long.MAX_VALUE;
+            long nextDueNanos = Long.MAX_VALUE;
             while (!closed) {
-                select(nextDue);
+                select(nextDueNanos);
                 for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
                     task.run();
                 }
-                boolean all = changed;
-                changed = false;
+                boolean pumpAll = pumpAllRequested;
+                pumpAllRequested = false;
                 if (!closed) {
-                    nextDue = step(all);
+                    nextDueNanos = pumpConnections(pumpAll);
                 }
             }
         } catch (IOException | RuntimeException e) {
             LOG.error("The proxy on port {} failed", port, e);
         } finally {
-            ended.complete(null);
+            terminated.complete(null);
         }
     }
 
-    private void select(long nextDue) throws IOException {
-        if (nextDue == Long.MAX_VALUE) {
+    private void select(long nextDueNanos) throws IOException {
+        if (nextDueNanos == Long.MAX_VALUE) {
             selector.select();
             return;
         }
-        long nanos = nextDue - System.nanoTime();
-        if (nanos < 1_000_000) {
-            LockSupport.parkNanos(Math.min(nanos, 250_000)); // a selector cannot wait for less than a millisecond
+        long waitNanos = nextDueNanos - System.nanoTime();
+        if (waitNanos < 1_000_000) {
+            LockSupport.parkNanos(Math.min(waitNanos, 250_000)); // a selector cannot wait for less than a millisecond
             selector.selectNow();
         } else {
-            selector.select(nanos / 1_000_000);
+            selector.select(waitNanos / 1_000_000);
         }
     }
 
-    /** Moves what can be moved; returns when the next delayed bytes are due. */
-    private long step(boolean all) {
-        Set<Passage> ready = new LinkedHashSet<>();
+    /** Services the connections that are ready or due. Returns when the next delayed bytes are due, or Long.MAX_VALUE. */
+    private long pumpConnections(boolean pumpAll) {
+        Set<ProxyConnection> ready = new LinkedHashSet<>();
         for (SelectionKey key : selector.selectedKeys()) {
-            if (key.attachment() instanceof Passage relay) {
-                ready.add(relay);
+            if (key.attachment() instanceof ProxyConnection connection) {
+                ready.add(connection);
             } else if (key.isValid()) {
                 accept(ready);
             }
         }
         selector.selectedKeys().clear();
-        if (all) {
-            ready.addAll(relays);
+        if (pumpAll) {
+            ready.addAll(connections);
         }
-        long now = System.nanoTime();
-        dueNanos.forEach((relay, due) -> {
-            if (now - due >= 0) {
-                ready.add(relay);
+        long nowNanos = System.nanoTime();
+        dueNanosByConnection.forEach((connection, dueAtNanos) -> {
+            if (nowNanos - dueAtNanos >= 0) {
+                ready.add(connection);
             }
         });
-        for (Passage relay : ready) {
-            long due = relay.move(buffer, now);
-            if (due == Long.MAX_VALUE) {
-                dueNanos.remove(relay);
+        for (ProxyConnection connection : ready) {
+            long dueAtNanos = connection.pump(buffer, nowNanos);
+            if (dueAtNanos == Long.MAX_VALUE) {
+                dueNanosByConnection.remove(connection);
             } else {
-                dueNanos.put(relay, due);
+                dueNanosByConnection.put(connection, dueAtNanos);
             }
         }
-        return dueNanos.values().stream().mapToLong(Long::longValue).min().orElse(Long.MAX_VALUE);
+        return dueNanosByConnection.values().stream()
+                .mapToLong(Long::longValue)
+                .min()
+                .orElse(Long.MAX_VALUE);
     }
 
-    private void accept(Set<Passage> ready) {
+    private void accept(Set<ProxyConnection> ready) {
         try {
-            SocketChannel caller = listener == null ? null : listener.accept();
-            if (caller != null) {
-                Passage relay = opener.open(caller, this);
-                relays.add(relay);
-                ready.add(relay);
+            SocketChannel client = listener == null ? null : listener.accept();
+            if (client != null) {
+                ProxyConnection connection = connectionFactory.open(client, this);
+                connections.add(connection);
+                ready.add(connection);
             }
         } catch (IOException e) {
             LOG.debug("A caller of port {} was lost", port, e);

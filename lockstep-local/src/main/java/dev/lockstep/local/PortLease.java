@@ -18,11 +18,11 @@ import java.util.concurrent.ThreadLocalRandom;
  */
 final class PortLease implements AutoCloseable {
     /** The offset of a cluster node's bus port from its data port, on servers that cannot configure the bus port. */
-    static final int TO_BUS = 10_000;
+    static final int BUS_PORT_OFFSET = 10_000;
 
-    private static final int LOWEST = 16_384;
-    private static final int HIGHEST = 32_767;
-    private static final int TRIES = 200;
+    private static final int MIN_PORT = 16_384;
+    private static final int MAX_PORT = 32_767;
+    private static final int MAX_ATTEMPTS = 200;
     private static final boolean LINUX = System.getProperty("os.name").startsWith("Linux");
 
     private final int port;
@@ -42,17 +42,18 @@ final class PortLease implements AutoCloseable {
     }
 
     static PortLease any() {
-        IOException last = new IOException("no port tried");
-        for (int i = 0; i < TRIES; i++) {
-            int port = ThreadLocalRandom.current().nextInt(LOWEST, HIGHEST + 1);
+        IOException lastFailure = new IOException("no port tried");
+        for (int i = 0; i < MAX_ATTEMPTS; i++) {
+            int port = ThreadLocalRandom.current().nextInt(MIN_PORT, MAX_PORT + 1);
             try {
                 return lease(port, false);
             } catch (IOException e) {
-                last = e;
+                lastFailure = e;
             }
         }
         throw new LocalRedisException(
-                "No free port between " + LOWEST + " and " + HIGHEST + " on 127.0.0.1 in " + TRIES + " tries", last);
+                "No free port between " + MIN_PORT + " and " + MAX_PORT + " on 127.0.0.1 in " + MAX_ATTEMPTS + " tries",
+                lastFailure);
     }
 
     static PortLease of(int port) {
@@ -68,38 +69,40 @@ final class PortLease implements AutoCloseable {
 
     /** A port, any if 0 is given, and the one for the bus above it. */
     static List<PortLease> withBus(int port) {
-        if (port + TO_BUS > 65_535) {
+        if (port + BUS_PORT_OFFSET > 65_535) {
             throw new LocalRedisException(
-                    "A node of a server before 7.0 also listens " + TO_BUS + " above its port; got " + port
-                            + ". Choose one up to " + (65_535 - TO_BUS) + ", or a newer server.");
+                    "A node of a server before 7.0 also listens " + BUS_PORT_OFFSET + " above its port; got " + port
+                            + ". Choose one up to " + (65_535 - BUS_PORT_OFFSET) + ", or a newer server.");
         }
         if (port != 0) {
-            PortLease one = of(port);
+            PortLease dataPort = of(port);
             try {
-                return List.of(one, of(port + TO_BUS));
+                return List.of(dataPort, of(port + BUS_PORT_OFFSET));
             } catch (RuntimeException e) {
-                one.close();
+                dataPort.close();
                 throw e;
             }
         }
         for (int i = 0; ; i++) {
-            PortLease one = any();
+            PortLease dataPort = any();
             try {
-                return List.of(one, lease(one.port + TO_BUS, false));
+                return List.of(dataPort, lease(dataPort.port + BUS_PORT_OFFSET, false));
             } catch (IOException e) {
-                one.close();
-                if (i == TRIES) {
+                dataPort.close();
+                if (i == MAX_ATTEMPTS) {
                     throw new LocalRedisException(
-                            "No two free ports of 127.0.0.1 that are " + TO_BUS + " apart in " + TRIES + " tries", e);
+                            "No two free ports of 127.0.0.1 that are " + BUS_PORT_OFFSET + " apart in " + MAX_ATTEMPTS
+                                    + " tries",
+                            e);
                 }
             }
         }
     }
 
-    private static PortLease lease(int port, boolean besideClosedConnections) throws IOException {
+    private static PortLease lease(int port, boolean reuseAddress) throws IOException {
         Socket holder = new Socket();
         try {
-            holder.setReuseAddress(besideClosedConnections);
+            holder.setReuseAddress(reuseAddress);
             holder.bind(loopback(port));
             holder.setReuseAddress(true);
         } catch (IOException e) {

@@ -6,48 +6,51 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.SocketChannel;
 
-/** One connection through a proxy: a caller, the server, and a flow of bytes each way. Used by one thread. */
-final class Relay implements Passage {
-    private final SelectionKey caller;
+/**
+ * One connection through a test proxy that forwards bytes unchanged in both directions, subject to the injected network faults. Used by one
+ * thread.
+ */
+final class Relay implements ProxyConnection {
+    private final SelectionKey client;
     private final SelectionKey server;
     private final LinkConnection connection;
     private final NodeProxy proxy;
-    private final Flow requests;
-    private final Flow replies;
+    private final BytePump requests;
+    private final BytePump replies;
 
-    private Relay(SocketChannel caller, SocketChannel server, LinkConnection connection, NodeProxy proxy)
+    private Relay(SocketChannel client, SocketChannel server, LinkConnection connection, NodeProxy proxy)
             throws IOException {
         this.connection = connection;
         this.proxy = proxy;
-        this.requests = new Flow(caller, server);
-        this.replies = new Flow(server, caller);
-        this.caller = caller.register(proxy.selector(), 0, this);
+        this.requests = new BytePump(client, server);
+        this.replies = new BytePump(server, client);
+        this.client = client.register(proxy.selector(), 0, this);
         this.server = server.register(proxy.selector(), SelectionKey.OP_CONNECT, this);
     }
 
-    /** Carries a caller's bytes to a port unchanged, under the faults of a link. */
-    static Relay open(SocketChannel caller, int target, Link link, NodeProxy proxy) throws IOException {
-        LinkConnection connection = new LinkConnection(link, caller.socket().getPort(), proxy);
+    /** Connects an accepted client to a port, under the faults of the given link. */
+    static Relay open(SocketChannel client, int targetPort, Link link, NodeProxy proxy) throws IOException {
+        LinkConnection connection = new LinkConnection(link, client.socket().getPort(), proxy);
         SocketChannel server = SocketChannel.open();
         try {
-            for (SocketChannel channel : new SocketChannel[] {caller, server}) {
+            for (SocketChannel channel : new SocketChannel[] {client, server}) {
                 channel.configureBlocking(false);
                 channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
             }
-            server.connect(PortLease.loopback(target));
-            Relay relay = new Relay(caller, server, connection, proxy);
-            link.opened(connection);
+            server.connect(PortLease.loopback(targetPort));
+            Relay relay = new Relay(client, server, connection, proxy);
+            link.onOpened(connection);
             return relay;
         } catch (IOException e) {
-            caller.close();
+            client.close();
             server.close();
             throw e;
         }
     }
 
     @Override
-    public long move(ByteBuffer buffer, long now) {
-        if (!caller.isValid() || !server.isValid()) {
+    public long pump(ByteBuffer buffer, long nowNanos) {
+        if (!client.isValid() || !server.isValid()) {
             return Long.MAX_VALUE;
         }
         try {
@@ -55,22 +58,22 @@ final class Relay implements Passage {
                 abort();
                 return Long.MAX_VALUE;
             }
-            SocketChannel target = (SocketChannel) server.channel();
-            if (!target.finishConnect()) {
+            SocketChannel serverChannel = (SocketChannel) server.channel();
+            if (!serverChannel.finishConnect()) {
                 return Long.MAX_VALUE;
             }
             boolean requestsHeld = connection.requestsHeld();
             boolean repliesHeld = connection.repliesHeld();
-            long due = Math.min(
-                    requests.move(buffer, requestsHeld, connection.delayNanos()),
-                    replies.move(buffer, repliesHeld, connection.delayNanos()));
+            long nextDueNanos = Math.min(
+                    requests.pump(buffer, requestsHeld, connection.delayNanos()),
+                    replies.pump(buffer, repliesHeld, connection.delayNanos()));
             if (requests.isFinished() && replies.isFinished()) {
-                end();
+                close();
                 return Long.MAX_VALUE;
             }
-            caller.interestOps(requests.readInterest(requestsHeld) | replies.writeInterest(repliesHeld));
+            client.interestOps(requests.readInterest(requestsHeld) | replies.writeInterest(repliesHeld));
             server.interestOps(replies.readInterest(repliesHeld) | requests.writeInterest(requestsHeld));
-            return due;
+            return nextDueNanos;
         } catch (IOException e) {
             abort(); // one side is gone, so reset the other
             return Long.MAX_VALUE;
@@ -80,25 +83,25 @@ final class Relay implements Passage {
     /** Resets both sides: that is what closing a socket without lingering does. */
     @Override
     public void abort() {
-        for (SelectionKey key : new SelectionKey[] {caller, server}) {
+        for (SelectionKey key : new SelectionKey[] {client, server}) {
             try {
                 ((SocketChannel) key.channel()).setOption(StandardSocketOptions.SO_LINGER, 0);
             } catch (IOException e) {
                 key.cancel(); // already closed
             }
         }
-        end();
+        close();
     }
 
-    private void end() {
-        for (SelectionKey key : new SelectionKey[] {caller, server}) {
+    private void close() {
+        for (SelectionKey key : new SelectionKey[] {client, server}) {
             try {
                 key.channel().close();
             } catch (IOException e) {
                 key.cancel();
             }
         }
-        connection.link().closed(connection);
-        proxy.forget(this);
+        connection.link().onClosed(connection);
+        proxy.removeConnection(this);
     }
 }

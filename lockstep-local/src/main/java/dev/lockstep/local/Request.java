@@ -4,14 +4,19 @@ import java.net.ProtocolException;
 import java.util.List;
 import java.util.Locale;
 
-/** A command on its way through an endpoint. */
-record Request(Frame frame, List<String> words) {
+/**
+ * A Redis command that passes through a simulated proxy.
+ *
+ * @param frame its RESP encoding
+ * @param args its name, followed by its arguments
+ */
+record Request(Frame frame, List<String> args) {
     static Request of(Frame frame) throws ProtocolException {
-        return new Request(frame, frame.words());
+        return new Request(frame, frame.args());
     }
 
-    static Request of(String... words) {
-        return new Request(Frame.command(words), List.of(words));
+    static Request of(String... args) {
+        return new Request(Frame.command(args), List.of(args));
     }
 
     /** The command's name in capitals. */
@@ -20,14 +25,14 @@ record Request(Frame frame, List<String> words) {
     }
 
     /** The name with what may be a subcommand, such as "CLIENT ID". */
-    String longName() {
+    String nameWithSubcommand() {
         return name() + " " + keyword(1);
     }
 
-    /** A word in capitals; empty if there is none, or if it is too long for a keyword. */
+    /** An argument in upper case; empty if there is none, or if it is too long for a keyword. */
     String keyword(int index) {
-        return index < words.size() && words.get(index).length() <= 64
-                ? words.get(index).toUpperCase(Locale.ROOT)
+        return index < args.size() && args.get(index).length() <= 64
+                ? args.get(index).toUpperCase(Locale.ROOT)
                 : "";
     }
 }

@@ -25,8 +25,8 @@ final class RespConnection implements AutoCloseable {
         this.in = new BufferedInputStream(socket.getInputStream());
     }
 
-    /** From now on a String stands for bytes, one for each character, so that any key comes back as it came. */
-    RespConnection inBytes() {
+    /** Switches to one character per byte, so that binary keys survive a round trip. */
+    RespConnection binarySafe() {
         charset = ISO_8859_1;
         return this;
     }
@@ -62,19 +62,19 @@ final class RespConnection implements AutoCloseable {
      */
     @Nullable
     Object receive() throws IOException {
-        String line = line();
+        String line = readLine();
         String rest = line.substring(1);
         return switch (line.charAt(0)) {
             case '+' -> rest;
             case '-' -> throw new ErrorReply(rest);
             case ':' -> Long.parseLong(rest);
-            case '$' -> bulk(Integer.parseInt(rest));
-            case '*' -> array(Integer.parseInt(rest));
+            case '$' -> readBulk(Integer.parseInt(rest));
+            case '*' -> readArray(Integer.parseInt(rest));
             default -> throw new IOException("Expected a RESP2 reply, got: " + line);
         };
     }
 
-    private @Nullable String bulk(int length) throws IOException {
+    private @Nullable String readBulk(int length) throws IOException {
         if (length < 0) {
             return null;
         }
@@ -85,7 +85,7 @@ final class RespConnection implements AutoCloseable {
         return new String(bytes, charset);
     }
 
-    private @Nullable List<@Nullable Object> array(int size) throws IOException {
+    private @Nullable List<@Nullable Object> readArray(int size) throws IOException {
         if (size < 0) {
             return null;
         }
@@ -96,7 +96,7 @@ final class RespConnection implements AutoCloseable {
         return elements;
     }
 
-    private String line() throws IOException {
+    private String readLine() throws IOException {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
         for (int b = in.read(); b != '\n'; b = in.read()) {
             if (b < 0) {
@@ -116,7 +116,7 @@ final class RespConnection implements AutoCloseable {
         socket.close();
     }
 
-    /** The server's own words for why it refuses a command. */
+    /** An error reply from the server. */
     static final class ErrorReply extends IOException {
         ErrorReply(String message) {
             super(message);

@@ -8,18 +8,18 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/** Reads what the Sentinels of a deployment see, and makes them refresh it. */
+/** Configures and queries the Sentinels of a local test deployment, and waits for their views to converge. */
 final class Sentinels {
     /** Makes a Sentinel demote an old primary in about 2 s instead of 11 s; lost when it restarts. */
-    static final List<String> HURRY = debug(500, 200);
+    static final List<String> FAST_POLLING = pollingCommand(500, 200);
 
-    private static final List<String> CALM = debug(10_000, 2_000);
-    private static final Duration PROBE_BOUND = Duration.ofMillis(500);
+    private static final List<String> DEFAULT_POLLING = pollingCommand(10_000, 2_000);
+    private static final Duration PROBE_TIMEOUT = Duration.ofMillis(500);
 
     private final LocalRedis plan;
     private final String primaryName;
     private final List<LocalServer> servers;
-    private final List<LocalServer> told = new CopyOnWriteArrayList<>();
+    private final List<LocalServer> sharedSentinels = new CopyOnWriteArrayList<>();
 
     Sentinels(LocalRedis plan, List<LocalServer> servers) {
         this.plan = plan;
@@ -42,10 +42,10 @@ final class Sentinels {
         return settings;
     }
 
-    /** Lets Sentinels that run already, and watch others, watch this primary too. */
-    void watch(LocalServer primary) {
-        List<String> set = new ArrayList<>(List.of("SENTINEL", "SET", primaryName));
-        settings(plan).forEach((name, value) -> set.addAll(List.of(name, value)));
+    /** Makes running Sentinels of another deployment monitor this primary too. */
+    void monitor(LocalServer primary) {
+        List<String> setCommand = new ArrayList<>(List.of("SENTINEL", "SET", primaryName));
+        settings(plan).forEach((name, value) -> setCommand.addAll(List.of(name, value)));
         for (LocalServer sentinel : alive()) {
             try {
                 sentinel.command(
@@ -56,42 +56,42 @@ final class Sentinels {
                                 + "', choose one with LocalRedis.primaryName(…).",
                         e);
             }
-            told.add(sentinel);
-            sentinel.command(set.toArray(String[]::new));
+            sharedSentinels.add(sentinel);
+            sentinel.command(setCommand.toArray(String[]::new));
         }
     }
 
-    /** Undoes {@link #watch} on the Sentinels that still answer. */
-    void leave() {
-        for (LocalServer sentinel : told) {
-            ask(sentinel, "REMOVE");
+    /** Undoes {@link #monitor} on the Sentinels that still answer. */
+    void stopMonitoring() {
+        for (LocalServer sentinel : sharedSentinels) {
+            query(sentinel, "REMOVE");
         }
     }
 
-    private static List<String> debug(int infoMillis, int publishMillis) {
+    private static List<String> pollingCommand(int infoMillis, int publishMillis) {
         return List.of("SENTINEL", "DEBUG", "info-period", "" + infoMillis, "publish-period", "" + publishMillis);
     }
 
     /** Waits until every living Sentinel sees this many replicas in sync, and every other living Sentinel. */
     void awaitComplete(int replicas, Deadline deadline) {
         List<LocalServer> alive = alive();
-        tell(alive, HURRY);
+        broadcast(alive, FAST_POLLING);
         alive.forEach(sentinel -> awaitComplete(sentinel, replicas, alive.size() - 1, deadline));
         if (!plan.quickDemotion) {
-            tell(alive, CALM);
+            broadcast(alive, DEFAULT_POLLING);
         }
     }
 
-    /** Makes every living Sentinel forget what is gone; one after another, so that a majority always knows all. */
-    void forget(int replicasLeft, Deadline deadline) {
+    /** Makes every living Sentinel forget removed servers. They are reset one at a time, so that a majority always has a complete view. */
+    void resetAll(int replicasLeft, Deadline deadline) {
         List<LocalServer> alive = alive();
-        tell(alive, HURRY);
+        broadcast(alive, FAST_POLLING);
         for (LocalServer sentinel : alive) {
             sentinel.command("SENTINEL", "RESET", primaryName);
             awaitComplete(sentinel, replicasLeft, alive.size() - 1, deadline);
         }
         if (!plan.quickDemotion) {
-            tell(alive, CALM);
+            broadcast(alive, DEFAULT_POLLING);
         }
     }
 
@@ -99,15 +99,16 @@ final class Sentinels {
         return servers.stream().filter(LocalServer::isAlive).toList();
     }
 
-    private void awaitComplete(LocalServer sentinel, int replicas, int others, Deadline deadline) {
-        if (!deadline.await(() -> sees(sentinel, replicas, others))) {
-            throw new LocalRedisException(sentinel + " does not see a primary, " + replicas + " replicas and " + others
-                    + " other sentinels within " + deadline.within() + ". The last lines of its log:\n"
-                    + sentinel.logTail(20));
+    private void awaitComplete(LocalServer sentinel, int replicas, int otherSentinels, Deadline deadline) {
+        if (!deadline.await(() -> hasCompleteView(sentinel, replicas, otherSentinels))) {
+            throw new LocalRedisException(
+                    sentinel + " does not see a primary, " + replicas + " replicas and " + otherSentinels
+                            + " other sentinels within " + deadline.timeout() + ". The last lines of its log:\n"
+                            + sentinel.logTail(20));
         }
     }
 
-    private static void tell(List<LocalServer> sentinels, List<String> command) {
+    private static void broadcast(List<LocalServer> sentinels, List<String> command) {
         for (LocalServer sentinel : sentinels) {
             try {
                 sentinel.command(command.toArray(String[]::new));
@@ -117,57 +118,57 @@ final class Sentinels {
         }
     }
 
-    private boolean sees(LocalServer sentinel, int replicas, int others) {
-        Map<String, String> primary = master(sentinel);
-        List<Map<String, String>> seen = list(sentinel, "REPLICAS");
+    private boolean hasCompleteView(LocalServer sentinel, int replicas, int otherSentinels) {
+        Map<String, String> primary = primaryFields(sentinel);
+        List<Map<String, String>> knownReplicas = queryList(sentinel, "REPLICAS");
         return "master".equals(primary.get("flags"))
-                && Integer.toString(others).equals(primary.get("num-other-sentinels"))
-                && list(sentinel, "SENTINELS").stream().allMatch(s -> "sentinel".equals(s.get("flags")))
-                && seen.size() == replicas
-                && seen.stream()
+                && Integer.toString(otherSentinels).equals(primary.get("num-other-sentinels"))
+                && queryList(sentinel, "SENTINELS").stream().allMatch(s -> "sentinel".equals(s.get("flags")))
+                && knownReplicas.size() == replicas
+                && knownReplicas.stream()
                         .allMatch(r -> "slave".equals(r.get("flags")) && "ok".equals(r.get("master-link-status")));
     }
 
     /** The port of the primary according to the Sentinel with the newest configuration; 0 when none answers. */
     int primaryPort() {
-        long newest = -1;
+        long newestEpoch = -1;
         int port = 0;
         for (LocalServer sentinel : servers) {
-            Map<String, String> primary = master(sentinel);
+            Map<String, String> primary = primaryFields(sentinel);
             long epoch = Long.parseLong(primary.getOrDefault("config-epoch", "-1"));
-            if (epoch > newest) {
-                newest = epoch;
+            if (epoch > newestEpoch) {
+                newestEpoch = epoch;
                 port = Integer.parseInt(primary.getOrDefault("port", "0"));
             }
         }
         return port;
     }
 
-    private Map<String, String> master(LocalServer sentinel) {
-        return pairs(ask(sentinel, "MASTER"));
+    private Map<String, String> primaryFields(LocalServer sentinel) {
+        return toMap(query(sentinel, "MASTER"));
     }
 
-    private List<Map<String, String>> list(LocalServer sentinel, String what) {
+    private List<Map<String, String>> queryList(LocalServer sentinel, String subcommand) {
         List<Map<String, String>> all = new ArrayList<>();
-        if (ask(sentinel, what) instanceof List<?> entries) {
-            entries.forEach(entry -> all.add(pairs(entry)));
+        if (query(sentinel, subcommand) instanceof List<?> entries) {
+            entries.forEach(entry -> all.add(toMap(entry)));
         }
         return all;
     }
 
-    private @Nullable Object ask(LocalServer sentinel, String what) {
+    private @Nullable Object query(LocalServer sentinel, String subcommand) {
         try {
-            return sentinel.command(PROBE_BOUND, "SENTINEL", what, primaryName);
+            return sentinel.command(PROBE_TIMEOUT, "SENTINEL", subcommand, primaryName);
         } catch (LocalRedisException e) {
             return null;
         }
     }
 
-    private static Map<String, String> pairs(@Nullable Object reply) {
+    private static Map<String, String> toMap(@Nullable Object reply) {
         Map<String, String> fields = new LinkedHashMap<>();
-        if (reply instanceof List<?> words) {
-            for (int i = 0; i + 1 < words.size(); i += 2) {
-                fields.put(String.valueOf(words.get(i)), String.valueOf(words.get(i + 1)));
+        if (reply instanceof List<?> elements) {
+            for (int i = 0; i + 1 < elements.size(); i += 2) {
+                fields.put(String.valueOf(elements.get(i)), String.valueOf(elements.get(i + 1)));
             }
         }
         return fields;

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 record ServerBinary(Path path, String version) {
     static final String PROPERTY = "lockstep.server-bin";
     private static final Logger LOG = LoggerFactory.getLogger(ServerBinary.class);
-    private static final int VERSION_SECONDS = 10;
+    private static final int VERSION_TIMEOUT_SECONDS = 10;
     private static final Pattern VERSION = Pattern.compile("(Redis|Valkey) server v=(\\S+)");
 
     /** The one given, else the one named by the system property, else the embedded one, else the one on the PATH. */
@@ -42,16 +42,16 @@ record ServerBinary(Path path, String version) {
 
     /** The embedded one if it runs here, else the first one on this PATH that does. */
     static ServerBinary search(Supplier<@Nullable Path> embedded, String searchPath) {
-        List<String> tried = new ArrayList<>();
+        List<String> failures = new ArrayList<>();
         try {
             Path path = embedded.get();
             if (path != null) {
                 return check(path, "embedded");
             }
-            tried.add("No redis-server comes along for this platform: no " + EmbeddedBinary.RESOURCE
+            failures.add("No redis-server comes along for this platform: no " + EmbeddedBinary.RESOURCE
                     + " on the class path");
         } catch (LocalRedisException e) {
-            tried.add(String.valueOf(e.getMessage()));
+            failures.add(String.valueOf(e.getMessage()));
         }
         for (String dir : searchPath.split(":", -1)) {
             for (String name : List.of("redis-server", "valkey-server")) {
@@ -63,18 +63,18 @@ record ServerBinary(Path path, String version) {
                                 "Local servers are {} ({}), found on the PATH. {}",
                                 path,
                                 found.version(),
-                                tried.get(0));
+                                failures.get(0));
                         return found;
                     } catch (LocalRedisException e) {
-                        tried.add(String.valueOf(e.getMessage()));
+                        failures.add(String.valueOf(e.getMessage()));
                     }
                 }
             }
         }
         throw new LocalRedisException(
                 "No redis-server found that runs here. Tried, beside serverBin (not given) and the"
-                        + " system property " + PROPERTY + " (not set):\n- " + String.join("\n- ", tried)
-                        + "\n- redis-server and valkey-server on the PATH: no" + (tried.size() > 1 ? " other" : "ne")
+                        + " system property " + PROPERTY + " (not set):\n- " + String.join("\n- ", failures)
+                        + "\n- redis-server and valkey-server on the PATH: no" + (failures.size() > 1 ? " other" : "ne")
                         + "\nInstall Redis or Valkey (the package redis-server or valkey-server), or name its server binary with"
                         + " serverBin (--server-bin).");
     }
@@ -90,17 +90,17 @@ record ServerBinary(Path path, String version) {
     }
 
     static ServerBinary check(Path path, String origin) {
-        String what = "'" + path + "' (" + origin + ")";
+        String description = "'" + path + "' (" + origin + ")";
         if (!Files.isRegularFile(path)) {
-            throw new LocalRedisException("No file " + what + ". Name a redis-server or valkey-server binary.");
+            throw new LocalRedisException("No file " + description + ". Name a redis-server or valkey-server binary.");
         }
         if (!Files.isExecutable(path)) {
-            throw new LocalRedisException(what + whyItCannotBeRun(path));
+            throw new LocalRedisException(description + whyItCannotBeRun(path));
         }
-        String output = firstWords(path, what);
+        String output = readVersionOutput(path, description);
         Matcher version = VERSION.matcher(output);
         if (!version.find()) {
-            throw new LocalRedisException(what + " is not a redis-server or valkey-server: --version printed '"
+            throw new LocalRedisException(description + " is not a redis-server or valkey-server: --version printed '"
                     + output.lines().findFirst().orElse("") + "'");
         }
         return new ServerBinary(path.toAbsolutePath(), version.group(1) + " " + version.group(2));
@@ -125,23 +125,23 @@ record ServerBinary(Path path, String version) {
         return version.matches("Redis [0-6]\\..*");
     }
 
-    private static String firstWords(Path path, String what) {
+    private static String readVersionOutput(Path path, String description) {
         try {
             Process process = new ProcessBuilder(path.toAbsolutePath().toString(), "--version")
                     .redirectErrorStream(true)
                     .redirectInput(Redirect.from(Path.of("/dev/null").toFile()))
                     .start();
-            if (!process.waitFor(VERSION_SECONDS, TimeUnit.SECONDS)) {
+            if (!process.waitFor(VERSION_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 process.destroyForcibly();
-                throw new LocalRedisException(
-                        what + " did not answer --version within " + VERSION_SECONDS + " s; is it a redis-server?");
+                throw new LocalRedisException(description + " did not answer --version within "
+                        + VERSION_TIMEOUT_SECONDS + " s; is it a redis-server?");
             }
             return new String(process.getInputStream().readNBytes(2_000), UTF_8).strip();
         } catch (IOException e) {
-            throw new LocalRedisException(what + " does not run on this machine: " + e.getMessage(), e);
+            throw new LocalRedisException(description + " does not run on this machine: " + e.getMessage(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new LocalRedisException("Interrupted while asking " + what + " for its version", e);
+            throw new LocalRedisException("Interrupted while asking " + description + " for its version", e);
         }
     }
 }

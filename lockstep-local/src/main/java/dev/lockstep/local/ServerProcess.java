@@ -15,66 +15,66 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One server process from its start to its end.
+ * One server process from its start to its exit.
  *
- * <p>It starts as a shell that waits for a line on its input before it becomes the server. The JVM sends that line when the guardian
- * knows the process id; if the JVM dies before, end-of-file comes instead, and the shell goes away. The shell also sets the file mode
- * mask, because redis-server rewrites its configuration file, passwords included, with mode 0644.
+ * <p>It starts as a shell that waits for a line on stdin before it execs the server. The JVM sends that line once the process ID is
+ * registered with the reaper, which kills all servers when the JVM dies. If the JVM dies earlier, the shell reads end-of-file and exits.
+ * The shell also sets the umask, because redis-server rewrites its configuration file, passwords included, with mode 0644.
  */
 final class ServerProcess {
-    private static final String GATE = "umask 077; read -r word || exit 1; exec \"$@\"";
-    private static final Duration SIGNAL_BOUND = Duration.ofSeconds(5);
+    private static final String LAUNCHER_SCRIPT = "umask 077; read -r word || exit 1; exec \"$@\"";
+    private static final Duration SIGNAL_TIMEOUT = Duration.ofSeconds(5);
 
     private final Process process;
-    private final Guardian guardian;
+    private final ProcessReaper reaper;
 
-    private ServerProcess(Process process, Guardian guardian) {
+    private ServerProcess(Process process, ProcessReaper reaper) {
         this.process = process;
-        this.guardian = guardian;
+        this.reaper = reaper;
     }
 
-    static ServerProcess start(Guardian guardian, List<String> server, Path folder, Path log) {
+    static ServerProcess start(ProcessReaper reaper, List<String> commandLine, Path folder, Path log) {
         try {
             ServerProcess started = start(
-                    guardian,
-                    gated(GATE + " </dev/null", server)
+                    reaper,
+                    launcher(LAUNCHER_SCRIPT + " </dev/null", commandLine)
                             .directory(folder.toFile())
                             .redirectErrorStream(true)
                             .redirectOutput(Redirect.appendTo(log.toFile())));
             started.input().close();
             return started;
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot start " + server.get(0) + " in " + folder, e);
+            throw new LocalRedisException("Cannot start " + commandLine.get(0) + " in " + folder, e);
         }
     }
 
     /** Starts a program that keeps its pipes to this JVM, and shares its stderr. */
-    static ServerProcess withPipes(Guardian guardian, List<String> program) {
+    static ServerProcess withPipes(ProcessReaper reaper, List<String> program) {
         try {
-            return start(guardian, gated(GATE, program).redirectError(Redirect.INHERIT));
+            return start(reaper, launcher(LAUNCHER_SCRIPT, program).redirectError(Redirect.INHERIT));
         } catch (IOException e) {
             throw new LocalRedisException("Cannot start " + program.get(0), e);
         }
     }
 
-    private static ProcessBuilder gated(String gate, List<String> program) {
-        List<String> command = new ArrayList<>(Guardian.ownSession());
-        command.addAll(List.of("sh", "-c", gate, "lockstep-server"));
+    private static ProcessBuilder launcher(String script, List<String> program) {
+        List<String> command = new ArrayList<>(ProcessReaper.newSessionPrefix());
+        command.addAll(List.of("sh", "-c", script, "lockstep-server"));
         command.addAll(program);
         return new ProcessBuilder(command);
     }
 
-    private static ServerProcess start(Guardian guardian, ProcessBuilder gated) throws IOException {
-        Process process = gated.start();
-        watch(guardian, process);
+    private static ServerProcess start(ProcessReaper reaper, ProcessBuilder launcher) throws IOException {
+        Process process = launcher.start();
+        register(reaper, process);
         process.getOutputStream().write("start\n".getBytes(UTF_8));
         process.getOutputStream().flush();
-        return new ServerProcess(process, guardian);
+        return new ServerProcess(process, reaper);
     }
 
-    private static void watch(Guardian guardian, Process process) {
+    private static void register(ProcessReaper reaper, Process process) {
         try {
-            guardian.watch(process.pid());
+            reaper.register(process.pid());
         } catch (LocalRedisException e) {
             process.destroyForcibly();
             throw e;
@@ -109,22 +109,22 @@ final class ServerProcess {
     void kill() {
         process.destroyForcibly();
         try {
-            if (!process.waitFor(SIGNAL_BOUND.toSeconds(), TimeUnit.SECONDS)) {
+            if (!process.waitFor(SIGNAL_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
                 throw new LocalRedisException(
-                        "Process " + pid() + " is still alive " + SIGNAL_BOUND + " after SIGKILL");
+                        "Process " + pid() + " is still alive " + SIGNAL_TIMEOUT + " after SIGKILL");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LocalRedisException("Interrupted while process " + pid() + " ends", e);
         }
-        guardian.forget(pid());
+        reaper.unregister(pid());
     }
 
     /** SIGSTOP; returns when the process has stopped. */
-    void stop() {
+    void pause() {
         signal("STOP");
         Path stat = Path.of("/proc", Long.toString(pid()), "stat");
-        if (Files.exists(stat) && !Deadline.in(SIGNAL_BOUND).await(() -> isStopped(stat))) {
+        if (Files.exists(stat) && !Deadline.after(SIGNAL_TIMEOUT).await(() -> isStopped(stat))) {
             throw new LocalRedisException("Process " + pid() + " did not stop on SIGSTOP");
         }
     }
@@ -137,6 +137,7 @@ final class ServerProcess {
     private static boolean isStopped(Path stat) {
         try {
             String line = Files.readString(stat);
+            // The process state: stopped, zombie or dead.
             return "TZX".indexOf(line.charAt(line.lastIndexOf(')') + 2)) >= 0;
         } catch (IOException e) {
             return true; // it ended

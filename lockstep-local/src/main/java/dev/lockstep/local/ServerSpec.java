@@ -8,17 +8,23 @@ import java.util.List;
  * The description of one server, whether its process runs or not.
  *
  * @param endpoint where the process itself listens
- * @param afterStart commands for settings that the server does not keep in its file
+ * @param startupCommands commands for settings that the server does not keep in its file
  */
-record ServerSpec(String name, Ports ports, Endpoint endpoint, Path folder, Conf conf, List<List<String>> afterStart) {
+record ServerSpec(
+        String name,
+        Ports ports,
+        Endpoint endpoint,
+        Path folder,
+        ServerConfig conf,
+        List<List<String>> startupCommands) {
     static final String CLUSTER_FILE = "nodes.conf";
 
-    boolean sentinel() {
+    boolean isSentinel() {
         return name.startsWith("sentinel");
     }
 
     Path confFile() {
-        return folder.resolve(sentinel() ? "sentinel.conf" : "redis.conf");
+        return folder.resolve(isSentinel() ? "sentinel.conf" : "redis.conf");
     }
 
     /** The file in which a cluster node stores its view of the cluster and of itself. */
@@ -33,7 +39,7 @@ record ServerSpec(String name, Ports ports, Endpoint endpoint, Path folder, Conf
     List<String> commandLine(ServerBinary binary) {
         List<String> command =
                 new ArrayList<>(List.of(binary.path().toString(), confFile().toString()));
-        if (sentinel()) {
+        if (isSentinel()) {
             command.add("--sentinel");
         }
         return command;

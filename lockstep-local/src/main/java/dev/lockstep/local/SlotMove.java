@@ -26,9 +26,9 @@ import java.util.concurrent.locks.LockSupport;
  * <p>One thread runs the move. Any thread may call {@link #stop} and {@link #moved}.
  */
 public final class SlotMove {
-    private static final Duration SERVICE_BOUND = Duration.ofSeconds(5);
-    private static final long POLL_NANOS = 20_000_000;
-    private static final int USUAL_KEYS_PER_STEP = 10;
+    private static final Duration CLUSTER_WAIT_TIMEOUT = Duration.ofSeconds(5);
+    private static final long POLL_INTERVAL_NANOS = 20_000_000;
+    private static final int DEFAULT_KEYS_PER_STEP = 10;
 
     private final Cluster cluster;
     private final LocalServer from;
@@ -36,7 +36,7 @@ public final class SlotMove {
     private final List<Integer> slots;
     private final Duration migrateTimeout;
     private final AtomicInteger moved = new AtomicInteger();
-    private int keysPerStep = USUAL_KEYS_PER_STEP;
+    private int keysPerStep = DEFAULT_KEYS_PER_STEP;
     private volatile boolean stopped;
 
     SlotMove(Cluster cluster, LocalServer from, LocalServer to, List<Integer> slots, Duration migrateTimeout) {
@@ -85,27 +85,27 @@ public final class SlotMove {
      */
     public boolean run() {
         moved.set(0);
-        nameNewSource();
-        if (!awaitService()) {
+        announceNewSource();
+        if (!awaitClusterUp()) {
             return false;
         }
-        BitSet arrived = cluster.settledAt(to);
+        BitSet arrived = cluster.stableSlotsOf(to);
         try (Peers peers = new Peers()) {
-            int last = slots.stream()
+            int lastSlot = slots.stream()
                     .filter(slot -> !arrived.get(slot))
                     .reduce((one, other) -> other)
                     .orElse(-1);
             for (int slot : slots) {
                 if (!arrived.get(slot)) {
                     if (stopped || Thread.currentThread().isInterrupted()) {
-                        peers.settle();
+                        peers.awaitReplies();
                         return false;
                     }
-                    peers.move(slot, slot == last);
+                    peers.move(slot, slot == lastSlot);
                 }
                 moved.incrementAndGet();
             }
-            peers.settle();
+            peers.awaitReplies();
         }
         return true;
     }
@@ -114,10 +114,10 @@ public final class SlotMove {
      * A node that imports a slot ignores the cluster bus for that slot. If the source has been replaced, the node still assigns the
      * slot to the dead owner, and reports the cluster as down, until a command names the new owner.
      */
-    private void nameNewSource() {
+    private void announceNewSource() {
         Map<LocalServer, List<ClusterNode>> views = cluster.views();
         Map<Integer, LocalServer> owners = cluster.owners(views);
-        BitSet importing = Cluster.movedBy(to, views);
+        BitSet importing = Cluster.movingSlotsOf(to, views);
         for (int slot : slots) {
             if (importing.get(slot) && from.equals(owners.get(slot))) {
                 // The target refuses a new primary until it learns of the promotion over the cluster bus.
@@ -126,36 +126,36 @@ public final class SlotMove {
         }
     }
 
-    /** Repeats a call for a few seconds, while the server's error has these words. */
+    /** Retries a call for a few seconds, while the server's error contains this text. */
     private static void retryOn(String error, Runnable call) {
-        Deadline deadline = Deadline.in(SERVICE_BOUND);
+        Deadline deadline = Deadline.after(CLUSTER_WAIT_TIMEOUT);
         while (true) {
             try {
                 call.run();
                 return;
             } catch (LocalRedisException e) {
-                if (deadline.isOver() || !String.valueOf(e.getMessage()).contains(error)) {
+                if (deadline.isExpired() || !String.valueOf(e.getMessage()).contains(error)) {
                     throw e;
                 }
-                LockSupport.parkNanos(POLL_NANOS);
+                LockSupport.parkNanos(POLL_INTERVAL_NANOS);
             }
         }
     }
 
     /** A node refuses keys until it has seen the end of a failover, a little after the new primary says that it is one. */
-    private boolean awaitService() {
-        Deadline deadline = Deadline.in(SERVICE_BOUND);
+    private boolean awaitClusterUp() {
+        Deadline deadline = Deadline.after(CLUSTER_WAIT_TIMEOUT);
         for (LocalServer node : List.of(from, to)) {
             while (!Cluster.isServing(node)) {
                 if (stopped || Thread.currentThread().isInterrupted()) {
                     return false;
                 }
-                if (deadline.isOver()) {
+                if (deadline.isExpired()) {
                     throw new LocalRedisException(
-                            "No slot can be moved: " + node + " does not say within " + SERVICE_BOUND
+                            "No slot can be moved: " + node + " does not say within " + CLUSTER_WAIT_TIMEOUT
                                     + " that the cluster is up; the last lines of its log:\n" + node.logTail(5));
                 }
-                LockSupport.parkNanos(POLL_NANOS);
+                LockSupport.parkNanos(POLL_INTERVAL_NANOS);
             }
         }
         return true;
@@ -166,12 +166,12 @@ public final class SlotMove {
         private final SlotPeer source;
         private final SlotPeer target;
         private final List<SlotPeer> others = new ArrayList<>();
-        private final BitSet atTarget;
+        private final BitSet ownedByTarget;
 
         Peers() {
             Map<LocalServer, List<ClusterNode>> views = cluster.views();
             target = new SlotPeer(SlotMove.this, to);
-            atTarget = Cluster.ownedBy(to, views);
+            ownedByTarget = Cluster.ownedBy(to, views);
             try {
                 source = new SlotPeer(SlotMove.this, from);
                 for (LocalServer node : views.keySet()) {
@@ -185,39 +185,38 @@ public final class SlotMove {
             }
         }
 
-        void move(int slot, boolean last) {
+        void move(int slot, boolean isLast) {
             String number = String.valueOf(slot);
-            if (!atTarget.get(slot)) {
+            if (!ownedByTarget.get(slot)) {
                 target.call(slot, "CLUSTER", "SETSLOT", number, "IMPORTING", cluster.id(from));
                 source.send(slot, "CLUSTER", "SETSLOT", number, "MIGRATING", cluster.id(to));
                 moveKeys(slot);
             }
-            String[] handOver = {"CLUSTER", "SETSLOT", number, "NODE", cluster.id(to)};
-            target.call(slot, handOver);
-            if (last) {
-                awaitHeard(slot);
+            String[] assignCommand = {"CLUSTER", "SETSLOT", number, "NODE", cluster.id(to)};
+            target.call(slot, assignCommand);
+            if (isLast) {
+                awaitOwnerPropagated(slot);
             }
             // Each of these waits for a file write. Meanwhile the target can begin the next slot.
-            source.send(slot, handOver);
-            others.removeIf(other -> !other.hears(slot, handOver));
+            source.send(slot, assignCommand);
+            others.removeIf(other -> !other.trySend(slot, assignCommand));
         }
 
         /**
-         * A node that hears the source release a slot before it hears the target claim it marks the slot as unclaimed. Redis 7.0
-         * clears that mark only when the target claims another slot. If the node is promoted with the last slot still marked, it gives
-         * that slot to the first claimant, which is its returning predecessor.
+         * A node that sees the source release a slot before it sees the target claim it marks the slot as unclaimed. Redis 7.0 clears that
+         * mark only when the target claims another slot. If the node is promoted with the last slot still marked, it gives that slot to the
+         * first claimant, which is its returning predecessor.
          */
-        private void awaitHeard(int slot) {
-            Deadline deadline = Deadline.in(SERVICE_BOUND);
-            while (!deadline.isOver() && !cluster.isHeard(slot, to, from)) {
-                LockSupport.parkNanos(POLL_NANOS);
+        private void awaitOwnerPropagated(int slot) {
+            Deadline deadline = Deadline.after(CLUSTER_WAIT_TIMEOUT);
+            while (!deadline.isExpired() && !cluster.isOwnerPropagated(slot, to, from)) {
+                LockSupport.parkNanos(POLL_INTERVAL_NANOS);
             }
         }
 
-        /** Waits for the replies that are still outstanding. */
-        void settle() {
-            source.settle();
-            others.removeIf(other -> !other.isSettled());
+        void awaitReplies() {
+            source.awaitReplies();
+            others.removeIf(other -> !other.tryAwaitReplies());
         }
 
         private void moveKeys(int slot) {
@@ -229,7 +228,7 @@ public final class SlotMove {
                 Login login = to.spec().endpoint().login();
                 if (login != null) {
                     migrate.add(login.user() == null ? "AUTH" : "AUTH2");
-                    migrate.addAll(login.words());
+                    migrate.addAll(login.authArguments());
                 }
                 migrate.add("KEYS");
                 keys.forEach(key -> migrate.add(String.valueOf(key)));

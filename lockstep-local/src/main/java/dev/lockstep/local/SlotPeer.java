@@ -8,24 +8,24 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A node that takes part in a slot move: a connection that bypasses the proxies, and the commands that await a reply. */
+/** A pipelined connection to one cluster node that takes part in a slot move. It bypasses the fault-injecting proxies. */
 final class SlotPeer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SlotPeer.class);
-    private static final Duration COMMAND_BOUND = Duration.ofSeconds(5);
+    private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
 
-    /** What was sent for which slot, in words for an error. */
-    private record Sent(int slot, String words) {}
+    /** A command that awaits its reply, described for error messages. */
+    private record PendingCommand(int slot, String description) {}
 
     private final SlotMove move;
     private final LocalServer server;
     private final RespConnection connection;
-    private final Queue<Sent> sent = new ArrayDeque<>();
+    private final Queue<PendingCommand> pending = new ArrayDeque<>();
 
     SlotPeer(SlotMove move, LocalServer server) {
         this.move = move;
         this.server = server;
         try {
-            connection = server.spec().endpoint().connect(COMMAND_BOUND).inBytes();
+            connection = server.spec().endpoint().connect(COMMAND_TIMEOUT).binarySafe();
         } catch (IOException e) {
             throw new LocalRedisException("No slot can be moved: " + server + " cannot be connected to", e);
         }
@@ -35,7 +35,7 @@ final class SlotPeer implements AutoCloseable {
     Object call(int slot, String... command) {
         send(slot, command);
         Object reply = null;
-        while (!sent.isEmpty()) {
+        while (!pending.isEmpty()) {
             reply = receive();
         }
         return reply;
@@ -44,44 +44,44 @@ final class SlotPeer implements AutoCloseable {
     void send(int slot, String... command) {
         try {
             connection.send(command);
-            sent.add(new Sent(slot, words(command)));
+            pending.add(new PendingCommand(slot, describe(command)));
         } catch (IOException e) {
-            throw failure(slot, "cannot be sent " + words(command) + ": " + e.getMessage(), e);
+            throw failure(slot, "cannot be sent " + describe(command) + ": " + e.getMessage(), e);
         }
     }
 
     private @Nullable Object receive() {
-        Sent oldest = sent.remove();
+        PendingCommand oldest = pending.remove();
         try {
             return connection.receive();
         } catch (RespConnection.ErrorReply e) {
-            throw failure(oldest.slot(), "answers " + oldest.words() + " with: " + e.getMessage(), e);
+            throw failure(oldest.slot(), "answers " + oldest.description() + " with: " + e.getMessage(), e);
         } catch (IOException e) {
-            throw failure(oldest.slot(), "does not answer " + oldest.words() + ": " + e.getMessage(), e);
+            throw failure(oldest.slot(), "does not answer " + oldest.description() + ": " + e.getMessage(), e);
         }
     }
 
-    void settle() {
-        while (!sent.isEmpty()) {
+    void awaitReplies() {
+        while (!pending.isEmpty()) {
             receive();
         }
     }
 
     /** Returns whether the command could be sent. If not, the node learns of the change over the cluster bus. */
-    boolean hears(int slot, String... command) {
-        return succeeds(() -> {
-            settle();
+    boolean trySend(int slot, String... command) {
+        return runOrClose(() -> {
+            awaitReplies();
             send(slot, command);
         });
     }
 
-    boolean isSettled() {
-        return succeeds(this::settle);
+    boolean tryAwaitReplies() {
+        return runOrClose(this::awaitReplies);
     }
 
-    private boolean succeeds(Runnable telling) {
+    private boolean runOrClose(Runnable action) {
         try {
-            telling.run();
+            action.run();
             return true;
         } catch (LocalRedisException e) {
             LOG.debug("Told no more of moved slots", e);
@@ -90,9 +90,9 @@ final class SlotPeer implements AutoCloseable {
         }
     }
 
-    private LocalRedisException failure(int slot, String what, IOException cause) {
+    private LocalRedisException failure(int slot, String problem, IOException cause) {
         return new LocalRedisException(
-                "Slot " + slot + " on its way: " + server + " " + what + ". Of " + move + ", " + move.moved()
+                "Slot " + slot + " on its way: " + server + " " + problem + ". Of " + move + ", " + move.moved()
                         + " have arrived; move them again, by the primaries that the two shards have now",
                 cause);
     }
@@ -107,7 +107,7 @@ final class SlotPeer implements AutoCloseable {
     }
 
     /** Leaves out the arguments of MIGRATE, because they include a password. */
-    private static String words(String... command) {
+    private static String describe(String... command) {
         return command[0].equals("CLUSTER") ? String.join(" ", command) : command[0];
     }
 }

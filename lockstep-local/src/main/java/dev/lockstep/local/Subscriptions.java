@@ -8,10 +8,13 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
-/** What one connection has subscribed to, as the server has confirmed it. */
+/**
+ * Tracks the Pub/Sub subscriptions of one proxied connection from the server's confirmations, so that they can be restored on another
+ * server.
+ */
 final class Subscriptions {
     /** The channels or patterns, by the command that subscribes to them. */
-    private final Map<String, Set<String>> names = Map.of(
+    private final Map<String, Set<String>> channelsByCommand = Map.of(
             "SUBSCRIBE",
             new LinkedHashSet<>(),
             "PSUBSCRIBE",
@@ -21,60 +24,64 @@ final class Subscriptions {
 
     private boolean resp2;
 
-    /** Whether a command is answered by one confirmation for each name. */
-    boolean isConfirmed(String command) {
-        return command.endsWith("SUBSCRIBE") && names.containsKey(subscribing(command));
+    /** Whether a command is answered by one confirmation for each channel or pattern. */
+    boolean isSubscriptionCommand(String command) {
+        return command.endsWith("SUBSCRIBE") && channelsByCommand.containsKey(toSubscribeCommand(command));
     }
 
-    private static String subscribing(String command) {
+    private static String toSubscribeCommand(String command) {
         return command.replace("UNSUB", "SUB");
     }
 
     /**
-     * The kind of a push, in capitals, such as MESSAGE or SUBSCRIBE; empty for an ordinary reply. Notes a confirmation.
+     * Returns the type of a push in upper case, such as MESSAGE or SUBSCRIBE; empty for an ordinary reply. A confirmation updates the
+     * subscriptions.
      *
-     * @param awaited the command whose reply is due
+     * @param pendingCommand the command whose reply is due
      */
-    String kindOf(Frame frame, String awaited) throws ProtocolException {
+    String trackPush(Frame frame, String pendingCommand) throws ProtocolException {
         // In RESP2 a push looks like any array. But while it is subscribed, a connection can ask for no other arrays.
-        boolean possible = frame.type() == '>' || (frame.type() == '*' && (isConfirmed(awaited) || (resp2 && any())));
-        List<Frame> parts = possible ? frame.elements() : List.of();
+        boolean mayBePush = frame.type() == '>'
+                || (frame.type() == '*' && (isSubscriptionCommand(pendingCommand) || (resp2 && hasAny())));
+        List<Frame> parts = mayBePush ? frame.elements() : List.of();
         if (parts.isEmpty()) {
             return "";
         }
         String kind = parts.get(0).text().toUpperCase(Locale.ROOT);
-        Set<String> known = names.get(subscribing(kind));
-        if (known == null || parts.size() < 2) {
+        Set<String> channels = channelsByCommand.get(toSubscribeCommand(kind));
+        if (channels == null || parts.size() < 2) {
             return frame.type() == '>' || kind.endsWith("MESSAGE") ? kind : "";
         }
         resp2 = frame.type() == '*';
-        if (names.containsKey(kind)) {
-            known.add(parts.get(1).text());
+        if (channelsByCommand.containsKey(kind)) {
+            channels.add(parts.get(1).text());
         } else {
-            known.remove(parts.get(1).text());
+            channels.remove(parts.get(1).text());
         }
         return kind;
     }
 
     /** Whether this many confirmations are the whole answer. Without names, each subscription of its kind gets one. */
-    boolean isAnswered(Request request, int confirmations) {
-        return request.words().size() > 1
-                ? confirmations == request.words().size() - 1
-                : names.getOrDefault(subscribing(request.name()), Set.of()).isEmpty();
+    boolean isFullyConfirmed(Request request, int confirmations) {
+        return request.args().size() > 1
+                ? confirmations == request.args().size() - 1
+                : channelsByCommand
+                        .getOrDefault(toSubscribeCommand(request.name()), Set.of())
+                        .isEmpty();
     }
 
-    boolean any() {
-        return names.values().stream().anyMatch(known -> !known.isEmpty());
+    boolean hasAny() {
+        return channelsByCommand.values().stream().anyMatch(channels -> !channels.isEmpty());
     }
 
     void clear() {
-        names.values().forEach(Set::clear);
+        channelsByCommand.values().forEach(Set::clear);
     }
 
-    /** The commands that subscribe another connection to the same. */
-    List<Request> again() {
+    List<Request> resubscribeCommands() {
         List<Request> requests = new ArrayList<>();
-        names.forEach((command, known) -> known.forEach(name -> requests.add(Request.of(command, name))));
+        channelsByCommand.forEach(
+                (command, channels) -> channels.forEach(name -> requests.add(Request.of(command, name))));
         return requests;
     }
 }

@@ -36,7 +36,7 @@ class EndpointIT {
 
     private static int landsOn(Caller caller) throws IOException {
         return Integer.parseInt(Objects.requireNonNull(
-                LocalServer.fields(caller.call("INFO server")).get("tcp_port")));
+                LocalServer.parseFields(caller.call("INFO server")).get("tcp_port")));
     }
 
     @ParameterizedTest
@@ -298,7 +298,8 @@ class EndpointIT {
                 LocalEndpoint endpoint = LocalEndpoint.to(secure.primary())) {
             Endpoint server = secure.primary().spec().endpoint();
 
-            assertThat(new Endpoint(endpoint.port(), server.login(), server.tls()).call(LocalRedis.START_BOUND, "PING"))
+            assertThat(new Endpoint(endpoint.port(), server.login(), server.tls())
+                            .call(LocalRedis.DEFAULT_START_TIMEOUT, "PING"))
                     .isEqualTo("PONG");
             assertThat(endpoint.uri()).isEqualTo("rediss://:p%40ss@127.0.0.1:" + endpoint.port());
             assertThatThrownBy(() -> LocalEndpoint.like(EndpointKind.AZURE).start(secure.primary()))

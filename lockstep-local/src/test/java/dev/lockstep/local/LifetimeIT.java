@@ -54,7 +54,7 @@ class LifetimeIT {
                 redis.servers().get(redis.servers().size() - 1).pause();
             }
             System.out.println(
-                    words(pids.stream()) + ";" + words(redis.guardianPids().stream()) + ";" + redis.directory());
+                    words(pids.stream()) + ";" + words(redis.reaperPids().stream()) + ";" + redis.directory());
             Thread.currentThread().join();
         }
 
@@ -71,7 +71,7 @@ class LifetimeIT {
     }
 
     private Process launch(String... args) throws IOException {
-        List<String> command = new ArrayList<>(Guardian.ownSession());
+        List<String> command = new ArrayList<>(ProcessReaper.newSessionPrefix());
         command.addAll(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-D" + ServerBinary.PROPERTY + "=" + System.getProperty(ServerBinary.PROPERTY, ""),
@@ -203,17 +203,17 @@ class LifetimeIT {
         LocalDeployment redis = LocalRedis.standalone().start();
         try (redis) {
             for (int i = 0; i < 3; i++) {
-                List<Long> before = redis.guardianPids();
+                List<Long> before = redis.reaperPids();
                 signal("KILL", before);
                 await().atMost(PROMISE)
-                        .until(() -> redis.guardianPids().size() == 2
-                                && redis.guardianPids().stream().noneMatch(before::contains));
+                        .until(() -> redis.reaperPids().size() == 2
+                                && redis.reaperPids().stream().noneMatch(before::contains));
             }
-            signal("INT", redis.guardianPids());
-            signal("TERM", redis.guardianPids());
-            signal("HUP", redis.guardianPids());
+            signal("INT", redis.reaperPids());
+            signal("TERM", redis.reaperPids());
+            signal("HUP", redis.reaperPids());
             assertThat(redis.primary().command("PING")).isEqualTo("PONG");
-            assertThat(redis.guardianPids()).hasSize(2).allMatch(LifetimeIT::exists);
+            assertThat(redis.reaperPids()).hasSize(2).allMatch(LifetimeIT::exists);
         }
         assertThat(redis.directory()).doesNotExist();
         assertThat(redis.dataNodes()).noneMatch(node -> exists(node.pid()));

@@ -57,7 +57,7 @@ class LocalRedisTest {
 
     @Test
     void reportsShowNoPasswordOfAUser() {
-        Conf conf = new Conf().override(List.of("user app on >first #0a1b ~* +@all", "maxmemory 10mb"));
+        ServerConfig conf = new ServerConfig().override(List.of("user app on >first #0a1b ~* +@all", "maxmemory 10mb"));
         assertThat(conf.nonDefaults()).containsExactly("user app on >*** #*** ~* +@all", "maxmemory 10mb");
     }
 }

@@ -59,7 +59,7 @@ class SentinelIT {
     void noDataNodeCanDrawThePortOfASentinel(@TempDir Path temp) throws IOException {
         int first = threeFreePorts();
         LocalRedis plan = LocalRedis.sentinel().port(first);
-        try (Foundry foundry = new Foundry(plan, ServerBinary.find(null), temp.resolve("servers"));
+        try (ServerFactory foundry = new ServerFactory(plan, ServerBinary.find(null), temp.resolve("servers"));
                 Socket search = new Socket()) {
             foundry.open();
             search.setReuseAddress(false); // as the search for a free port does

@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class NearCache<K, V> implements AutoCloseable {
 
-    private final Cache<Object, Tracked<V>> kept;
+    private final Cache<Object, Tracked<V>> entries;
     private final TrackedReads<K, V> reads;
     private final LongAdder hits = new LongAdder();
     private final LongAdder misses = new LongAdder();
@@ -58,7 +58,7 @@ public final class NearCache<K, V> implements AutoCloseable {
      * @throws IllegalArgumentException if the view reads from the primary only
      */
     public static <K, V> NearCache<K, V> over(View<K, V> view, NearCacheSpec spec) {
-        return new NearCache<>(spec, kept -> TrackedReads.over(view, kept, spec.lease(), spec.maxAge()));
+        return new NearCache<>(spec, map -> TrackedReads.over(view, map, spec.lease(), spec.maxAge()));
     }
 
     /**
@@ -68,83 +68,84 @@ public final class NearCache<K, V> implements AutoCloseable {
      * @throws IllegalArgumentException if the view reads from the primary only
      */
     public static <K, V> NearCache<K, Map<K, V>> overHashes(View<K, V> view, NearCacheSpec spec) {
-        return new NearCache<>(spec, kept -> TrackedReads.overHashes(view, kept, spec.lease(), spec.maxAge()));
+        return new NearCache<>(spec, map -> TrackedReads.overHashes(view, map, spec.lease(), spec.maxAge()));
     }
 
-    private NearCache(NearCacheSpec spec, Function<ConcurrentMap<Object, Tracked<V>>, TrackedReads<K, V>> begin) {
-        kept = Caffeine.newBuilder().maximumSize(spec.entries()).build();
-        reads = begin.apply(kept.asMap());
+    private NearCache(
+            NearCacheSpec spec, Function<ConcurrentMap<Object, Tracked<V>>, TrackedReads<K, V>> readsFactory) {
+        entries = Caffeine.newBuilder().maximumSize(spec.entries()).build();
+        reads = readsFactory.apply(entries.asMap());
     }
 
     /**
-     * The value of a key; null if it does not exist. Asks the server if it must, within the view's timeout, and fails as a GET
-     * of the view would.
+     * Returns the key's value; null if it does not exist. A miss reads from the server within the view's timeout, and fails as a GET of the
+     * view would.
      */
     public @Nullable V get(K key) {
-        Tracked<V> known = reads.current(key);
-        if (known != null) {
+        Tracked<V> entry = reads.current(key);
+        if (entry != null) {
             hits.increment();
-            return own(known.value());
+            return copyIfArray(entry.value());
         }
         return await(read(key));
     }
 
     /** As {@link #get}, without waiting. Do not block in callbacks of the future. */
     public CompletionStage<@Nullable V> getAsync(K key) {
-        Tracked<V> known = reads.current(key);
-        if (known != null) {
+        Tracked<V> entry = reads.current(key);
+        if (entry != null) {
             hits.increment();
-            return CompletableFuture.completedFuture(own(known.value()));
+            return CompletableFuture.completedFuture(copyIfArray(entry.value()));
         }
         return read(key);
     }
 
     /** The values of those of the keys that exist, in the order of the keys. The misses are sent together. */
     public Map<K, V> getAll(Iterable<? extends K> keys) {
-        Map<K, CompletionStage<@Nullable V>> wanted = new LinkedHashMap<>();
-        keys.forEach(key -> wanted.computeIfAbsent(key, this::getAsync));
-        Map<K, V> found = new LinkedHashMap<>();
-        wanted.forEach((key, stage) -> {
+        Map<K, CompletionStage<@Nullable V>> futures = new LinkedHashMap<>();
+        keys.forEach(key -> futures.computeIfAbsent(key, this::getAsync));
+        Map<K, V> values = new LinkedHashMap<>();
+        futures.forEach((key, stage) -> {
             V value = await(stage);
             if (value != null) {
-                found.put(key, value);
+                values.put(key, value);
             }
         });
-        return found;
+        return values;
     }
 
     /**
-     * What {@link #get} would return now without contacting a server, and in which history of Redis it holds; null if it would
-     * have to ask. For a caller that must not trust a server that has lost writes.
+     * Returns the valid cached entry, with the replication ID of its primary; null on a miss. Never contacts a server. For callers that
+     * must detect a server that has lost writes.
      */
     public @Nullable Tracked<V> kept(K key) {
-        Tracked<V> known = reads.current(key);
-        if (known != null) {
+        Tracked<V> entry = reads.current(key);
+        if (entry != null) {
             hits.increment();
         }
-        return known;
+        return entry;
     }
 
     /**
-     * As {@link #kept(Object)}, for a session that may have seen more than the view, such as that of a request which follows one to
-     * another process: null if what is kept may be older than that.
+     * As {@link #kept(Object)}, but also null if the entry may be older than what the session has seen, for example in an earlier request
+     * to another process.
      */
     public @Nullable Tracked<V> kept(K key, Session session) {
-        Tracked<V> known = reads.current(key, session);
-        if (known != null) {
+        Tracked<V> entry = reads.current(key, session);
+        if (entry != null) {
             hits.increment();
         }
-        return known;
+        return entry;
     }
 
     private CompletionStage<@Nullable V> read(K key) {
         misses.increment();
-        return reads.read(key).thenApply(NearCache::own);
+        return reads.read(key).thenApply(NearCache::copyIfArray);
     }
 
     /** Copies an array, since the caller may change it. */
     @SuppressWarnings("unchecked")
-    private static <V> @Nullable V own(@Nullable V value) {
+    private static <V> @Nullable V copyIfArray(@Nullable V value) {
         return value instanceof byte[] bytes ? (V) bytes.clone() : value;
     }
 
@@ -155,25 +156,25 @@ public final class NearCache<K, V> implements AutoCloseable {
             Thread.currentThread().interrupt();
             throw new RedisCommandInterruptedException(e);
         } catch (ExecutionException e) {
-            throw e.getCause() instanceof RuntimeException known ? known : new RedisException(e.getCause());
+            throw e.getCause() instanceof RuntimeException unchecked ? unchecked : new RedisException(e.getCause());
         }
     }
 
-    /** Drops what is kept for a key here; its next read asks the server. */
+    /** Removes a key from this cache only. Its next read goes to the server. */
     public void invalidate(K key) {
         reads.forget(key);
     }
 
-    /** Drops what is kept here for the keys that begin with these bytes in Redis. Visits all entries. */
+    /** Removes from this cache the keys whose encoded form starts with the prefix. Visits all entries. */
     public void invalidatePrefix(byte[] prefix) {
         ByteBuffer expected = ByteBuffer.wrap(prefix);
         reads.forgetIf(key -> key.remaining() >= prefix.length
                 && key.slice(key.position(), prefix.length).equals(expected));
     }
 
-    /** Drops what is kept for all keys here. */
+    /** Removes all entries from this cache. */
     public void invalidateAll() {
-        kept.invalidateAll(); // also the places reserved for running reads
+        entries.invalidateAll(); // includes the placeholders of reads in flight
     }
 
     /** The counters of this near cache since its start. */
@@ -181,10 +182,10 @@ public final class NearCache<K, V> implements AutoCloseable {
         return new NearCacheStats(hits.sum(), misses.sum(), reads.changes(), reads.losses(), reads.lapses());
     }
 
-    /** Drops everything. Reads go on, and all of them ask the server. */
+    /** Removes all entries and stops caching. Later reads still work, and go to the server. */
     @Override
     public void close() {
         reads.close();
-        kept.invalidateAll();
+        entries.invalidateAll();
     }
 }

@@ -11,10 +11,10 @@ import java.time.Duration;
  */
 public final class NearCacheSpec {
 
-    private static final Duration SHORTEST_LEASE = Duration.ofMillis(20);
-    private static final Duration LONGEST_LEASE = Duration.ofMinutes(1);
-    private static final Duration SHORTEST_AGE = Duration.ofMillis(1);
-    private static final Duration LONGEST_AGE = Duration.ofDays(1);
+    private static final Duration MIN_LEASE = Duration.ofMillis(20);
+    private static final Duration MAX_LEASE = Duration.ofMinutes(1);
+    private static final Duration MIN_AGE = Duration.ofMillis(1);
+    private static final Duration MAX_AGE = Duration.ofDays(1);
 
     private final long entries;
     private final Duration maxAge;
@@ -26,35 +26,35 @@ public final class NearCacheSpec {
         this.lease = lease;
     }
 
-    /** Room for so many keys, at least one; which of them stay is decided by how often and how recently they are read. */
-    public static NearCacheSpec entries(long most) {
-        if (most < 1) {
-            throw new IllegalArgumentException("A near cache of " + most + " entries; expected at least 1");
+    /** A spec for at most this many keys, at least one. Eviction considers how often and how recently a key is read. */
+    public static NearCacheSpec entries(long max) {
+        if (max < 1) {
+            throw new IllegalArgumentException("A near cache of " + max + " entries; expected at least 1");
         }
-        return new NearCacheSpec(most, Duration.ofMinutes(10), Duration.ofMillis(500));
+        return new NearCacheSpec(max, Duration.ofMinutes(10), Duration.ofMillis(500));
     }
 
     /**
-     * How long a value is returned at most after it was read from the server, changed or not; never longer than its key lives
-     * there. From 1 ms to a day; 10 minutes if not set.
+     * The maximum time for which a value is served after it was read, even if unchanged; never beyond the key's TTL. From 1 ms to a day.
+     * Default: 10 minutes.
      */
     public NearCacheSpec maxAge(Duration age) {
-        return new NearCacheSpec(entries, within("maxAge", age, SHORTEST_AGE, LONGEST_AGE), lease);
+        return new NearCacheSpec(entries, requireInRange("maxAge", age, MIN_AGE, MAX_AGE), lease);
     }
 
     /**
-     * How old a primary's last reply may be for its values to be returned: how long a write of another client may stay unseen
-     * at most, if the primary freezes or the network fails. The primary is asked twice in that time. From 20 ms to a minute;
-     * 500 ms if not set. Over a view of bounded staleness it is never longer than the bound.
+     * The maximum age of the primary's last heartbeat reply for a cache hit. It bounds how long another client's write can stay unseen if
+     * the primary freezes or the network fails. Two heartbeats are sent per lease. From 20 ms to a minute, and capped by a view's staleness
+     * bound. Default: 500 ms.
      */
     public NearCacheSpec lease(Duration time) {
-        return new NearCacheSpec(entries, maxAge, within("lease", time, SHORTEST_LEASE, LONGEST_LEASE));
+        return new NearCacheSpec(entries, maxAge, requireInRange("lease", time, MIN_LEASE, MAX_LEASE));
     }
 
-    private static Duration within(String what, Duration time, Duration least, Duration most) {
-        if (time.compareTo(least) < 0 || time.compareTo(most) > 0) {
+    private static Duration requireInRange(String name, Duration time, Duration min, Duration max) {
+        if (time.compareTo(min) < 0 || time.compareTo(max) > 0) {
             throw new IllegalArgumentException(
-                    what + " is " + time + "; expected from " + least + " to " + most + ", both included");
+                    name + " is " + time + "; expected from " + min + " to " + max + ", both included");
         }
         return time;
     }

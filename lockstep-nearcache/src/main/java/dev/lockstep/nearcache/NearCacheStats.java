@@ -1,13 +1,12 @@
 package dev.lockstep.nearcache;
 
 /**
- * Counters of one near cache, from its start. Each is exact; together they are not an atomic snapshot.
+ * The counters of one near cache since its start. Each is exact, but together they are not an atomic snapshot.
  *
- * @param hits reads that were answered without contacting a server
- * @param misses reads that were sent to a server
- * @param changes values dropped because a server reported that they had changed, had expired, or were evicted there
- * @param losses how many times all values of a shard were dropped: its connection was lost, its primary replaced, or the
- *     server emptied
- * @param lapses those of the misses whose value was there, but whose primary had not replied within the lease
+ * @param hits reads answered without contacting a server
+ * @param misses reads sent to a server
+ * @param changes entries invalidated because their key changed, expired or was evicted on the server
+ * @param losses how often all entries of a shard were invalidated, by a lost connection, a failover or a flush
+ * @param lapses misses on a cached entry whose primary had not answered a heartbeat within the lease time
  */
 public record NearCacheStats(long hits, long misses, long changes, long losses, long lapses) {}

@@ -1,8 +1,8 @@
 /**
- * A copy of a deployment's values inside the JVM, bounded in size and age, and never older than its view promises.
+ * An in-process cache of Redis values, bounded in size and age, that keeps the consistency level of its view.
  *
- * <p>Starting point: {@link dev.lockstep.nearcache.NearCache}. This module decides how much is kept; whether what is kept may
- * still be returned is decided in lockstep-client ({@link dev.lockstep.client.TrackedReads}), beside the other promises.
+ * <p>Start at {@link dev.lockstep.nearcache.NearCache}. This module handles eviction; {@link dev.lockstep.client.TrackedReads} in
+ * lockstep-client decides whether an entry is still valid.
  */
 @NullMarked
 package dev.lockstep.nearcache;

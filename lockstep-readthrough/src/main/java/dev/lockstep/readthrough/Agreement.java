@@ -3,16 +3,16 @@ package dev.lockstep.readthrough;
 import java.util.Locale;
 
 /**
- * How far a cache agrees with the database behind it.
+ * The consistency level of a cache relative to its database.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum Agreement {
 
     /**
-     * A read that begins after a commit never gets an older value, also while nodes die. Writers call
-     * {@link ReadThrough#changing} before they commit, which costs them a lock, a deletion and a read of the gate.
-     * Needs small tables in the database, and a Redis that shows its replication history.
+     * A read that begins after a commit never gets an older value, even while nodes fail. Writers call {@link ReadThrough#changing} before
+     * they commit, which costs them a database lock, a Redis deletion and a read of one row in {@code lockstep_gate}. Needs small tables in
+     * the database, and a Redis that reports its replication history (its replication ID).
      */
     NEVER_OLDER,
 

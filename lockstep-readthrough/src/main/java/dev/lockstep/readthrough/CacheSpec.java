@@ -2,15 +2,15 @@ package dev.lockstep.readthrough;
 
 import dev.lockstep.nearcache.NearCacheSpec;
 import dev.lockstep.readthrough.internal.log.Rule;
-import dev.lockstep.readthrough.internal.protocol.Lease;
+import dev.lockstep.readthrough.internal.protocol.NearLease;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
-import dev.lockstep.readthrough.internal.support.CacheConfig.Following;
+import dev.lockstep.readthrough.internal.support.CacheConfig.FollowSpec;
 import dev.lockstep.readthrough.internal.support.CacheConfig.NearSpec;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a cache keeps its values. Immutable; each setter returns a new spec. All processes that share a cache need the same.
+ * The settings of a cache. Immutable; each setter returns a new spec. All processes that share a cache need the same settings.
  *
  * <pre>{@code
  * CacheSpec.json(Product.class).expiry(Duration.ofHours(1))
@@ -20,13 +20,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CacheSpec<V> {
 
-    private static final Duration MOMENT = Duration.ofMillis(1);
-    private static final Duration USUAL_BOUND = Duration.ofSeconds(10);
-    private static final Duration SHORTEST_BOUND = Duration.ofSeconds(1);
-    private static final Duration LONGEST_BOUND = Duration.ofHours(1);
-    private static final Duration YEAR = Duration.ofDays(365);
+    private static final Duration MIN_DURATION = Duration.ofMillis(1);
+    private static final Duration DEFAULT_BOUND = Duration.ofSeconds(10);
+    private static final Duration MIN_BOUND = Duration.ofSeconds(1);
+    private static final Duration MAX_BOUND = Duration.ofHours(1);
+    private static final Duration MAX_DURATION = Duration.ofDays(365);
 
-    private record Times(Duration expiry, Duration absence, Duration load, Duration patience, Duration ahead) {}
+    private record Times(
+            Duration expiry, Duration absence, Duration maxLoad, Duration maxWait, Duration refreshAhead) {}
 
     private final ValueCodec<V> codec;
     private final Agreement agreement;
@@ -34,7 +35,7 @@ public final class CacheSpec<V> {
     private final @Nullable NearSpec near;
     private final boolean bypass;
     private final @Nullable Boolean replicas;
-    private final @Nullable Following following;
+    private final @Nullable FollowSpec followSpec;
 
     private CacheSpec(
             ValueCodec<V> codec,
@@ -43,14 +44,14 @@ public final class CacheSpec<V> {
             @Nullable NearSpec near,
             boolean bypass,
             @Nullable Boolean replicas,
-            @Nullable Following following) {
+            @Nullable FollowSpec followSpec) {
         this.codec = codec;
         this.agreement = agreement;
         this.times = times;
         this.near = near;
         this.bypass = bypass;
         this.replicas = replicas;
-        this.following = following;
+        this.followSpec = followSpec;
     }
 
     /** Values that are written by this codec. */
@@ -69,23 +70,32 @@ public final class CacheSpec<V> {
         return of(ValueCodec.json(type));
     }
 
-    /** How far the cache agrees with the database; {@link Agreement#NEVER_OLDER} if not set. */
+    /** The consistency level; {@link Agreement#NEVER_OLDER} if not set. */
     public CacheSpec<V> agreement(Agreement choice) {
-        return new CacheSpec<>(codec, choice, times, near, bypass, replicas, following);
+        return new CacheSpec<>(codec, choice, times, near, bypass, replicas, followSpec);
     }
 
     /**
-     * How long a value stays, from 1 ms to a year; an hour if not set. Each one stays for up to a tenth less, so that what was
-     * loaded together does not expire together.
+     * The time to live of a value, from 1 ms to a year; an hour if not set. It is shortened at random by up to a tenth, so that values
+     * loaded together do not expire together.
      */
     public CacheSpec<V> expiry(Duration time) {
-        return with(new Times(within("expiry", time, MOMENT), times.absence, times.load, times.patience, times.ahead));
+        return with(new Times(
+                requireInRange("expiry", time, MIN_DURATION),
+                times.absence,
+                times.maxLoad,
+                times.maxWait,
+                times.refreshAhead));
     }
 
     /** How long the cache remembers that a key has no value, from zero to a year; 5 minutes if not set. */
     public CacheSpec<V> absence(Duration time) {
         return with(new Times(
-                times.expiry, within("absence", time, Duration.ZERO), times.load, times.patience, times.ahead));
+                times.expiry,
+                requireInRange("absence", time, Duration.ZERO),
+                times.maxLoad,
+                times.maxWait,
+                times.refreshAhead));
     }
 
     /**
@@ -94,7 +104,11 @@ public final class CacheSpec<V> {
      */
     public CacheSpec<V> longestLoad(Duration time) {
         return with(new Times(
-                times.expiry, times.absence, within("longestLoad", time, MOMENT), times.patience, times.ahead));
+                times.expiry,
+                times.absence,
+                requireInRange("longestLoad", time, MIN_DURATION),
+                times.maxWait,
+                times.refreshAhead));
     }
 
     /**
@@ -103,7 +117,11 @@ public final class CacheSpec<V> {
      */
     public CacheSpec<V> waitForOthers(Duration time) {
         return with(new Times(
-                times.expiry, times.absence, times.load, within("waitForOthers", time, Duration.ZERO), times.ahead));
+                times.expiry,
+                times.absence,
+                times.maxLoad,
+                requireInRange("waitForOthers", time, Duration.ZERO),
+                times.refreshAhead));
     }
 
     /**
@@ -116,9 +134,9 @@ public final class CacheSpec<V> {
         return with(new Times(
                 times.expiry,
                 times.absence,
-                times.load,
-                times.patience,
-                within("refreshAhead", before, Duration.ZERO)));
+                times.maxLoad,
+                times.maxWait,
+                requireInRange("refreshAhead", before, Duration.ZERO)));
     }
 
     /**
@@ -129,13 +147,13 @@ public final class CacheSpec<V> {
      * whatever process, and hits begin about a second after the cache was made. With {@link Agreement#SOON_EQUAL} other processes may
      * show an older value for so long after {@link ReadThrough#changed} has returned.
      *
-     * @param entries the most entries; the cache prefers those that are read often
+     * @param maxEntries the most entries; the cache prefers those that are read often
      * @param lease from 20 to 50 ms, or to a minute with {@link Agreement#SOON_EQUAL}. The client probes Redis twice in that time;
      *     without a reply, reads go to Redis again
      */
-    public CacheSpec<V> near(long entries, Duration lease) {
-        NearCacheSpec.entries(entries).lease(lease); // refuses what no near cache can do
-        return new CacheSpec<>(codec, agreement, times, new NearSpec(entries, lease), bypass, replicas, following);
+    public CacheSpec<V> near(long maxEntries, Duration lease) {
+        NearCacheSpec.entries(maxEntries).lease(lease); // refuses what no near cache can do
+        return new CacheSpec<>(codec, agreement, times, new NearSpec(maxEntries, lease), bypass, replicas, followSpec);
     }
 
     /**
@@ -143,7 +161,7 @@ public final class CacheSpec<V> {
      * longer than the {@link #longestLoad}. True if not set. Pass false if fewer queries matter more than quick reads.
      */
     public CacheSpec<V> bypass(boolean allowed) {
-        return new CacheSpec<>(codec, agreement, times, near, allowed, replicas, following);
+        return new CacheSpec<>(codec, agreement, times, near, allowed, replicas, followSpec);
     }
 
     /**
@@ -154,12 +172,12 @@ public final class CacheSpec<V> {
      * <p>If not set: true for a soon-equal cache whose DataSource has never led to a primary, and else false.
      */
     public CacheSpec<V> replicas(boolean allowed) {
-        return new CacheSpec<>(codec, agreement, times, near, bypass, allowed, following);
+        return new CacheSpec<>(codec, agreement, times, near, bypass, allowed, followSpec);
     }
 
     /** As {@link #follow(String, Duration)}, with a bound of 10 seconds. */
     public CacheSpec<V> follow(String rules) {
-        return follow(rules, USUAL_BOUND);
+        return follow(rules, DEFAULT_BOUND);
     }
 
     /**
@@ -174,40 +192,40 @@ public final class CacheSpec<V> {
      * @see CachedDatabase#followAs
      */
     public CacheSpec<V> follow(String rules, Duration bound) {
-        if (bound.compareTo(SHORTEST_BOUND) < 0 || bound.compareTo(LONGEST_BOUND) > 0) {
+        if (bound.compareTo(MIN_BOUND) < 0 || bound.compareTo(MAX_BOUND) > 0) {
             throw new IllegalArgumentException(
                     "The bound of a followed cache is " + bound.toMillis() + " ms; expected from 1 s to 1 h");
         }
         return new CacheSpec<>(
-                codec, agreement, times, near, bypass, replicas, new Following(Rule.parse(rules), bound));
+                codec, agreement, times, near, bypass, replicas, new FollowSpec(Rule.parse(rules), bound));
     }
 
     private CacheSpec<V> with(Times other) {
-        return new CacheSpec<>(codec, agreement, other, near, bypass, replicas, following);
+        return new CacheSpec<>(codec, agreement, other, near, bypass, replicas, followSpec);
     }
 
-    private static Duration within(String what, Duration time, Duration least) {
-        if (time.compareTo(least) < 0 || time.compareTo(YEAR) > 0) {
+    private static Duration requireInRange(String setting, Duration time, Duration min) {
+        if (time.compareTo(min) < 0 || time.compareTo(MAX_DURATION) > 0) {
             throw new IllegalArgumentException(
-                    what + " is " + time + "; expected from " + least + " to " + YEAR + ", both included");
+                    setting + " is " + time + "; expected from " + min + " to " + MAX_DURATION + ", both included");
         }
         return time;
     }
 
     /** Checks the settings that depend on each other. */
-    void mustFit() {
-        if (following != null && agreement != Agreement.NEVER_OLDER) {
-            throw new IllegalArgumentException("A cache that follows " + following.rules() + " is " + agreement.id()
+    void validate() {
+        if (followSpec != null && agreement != Agreement.NEVER_OLDER) {
+            throw new IllegalArgumentException("A cache that follows " + followSpec.rules() + " is " + agreement.id()
                     + ". Expected never-older, since only that notices a deletion which a failover has lost");
         }
-        if (times.ahead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
-            throw new IllegalArgumentException("refreshAhead is " + times.ahead + ", and expiry " + times.expiry
+        if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
+            throw new IllegalArgumentException("refreshAhead is " + times.refreshAhead + ", and expiry " + times.expiry
                     + ": values would be loaded again and again. Expected less than nine tenths of the expiry");
         }
-        if (near != null && agreement == Agreement.NEVER_OLDER && near.lease().compareTo(Lease.LONGEST) > 0) {
+        if (near != null && agreement == Agreement.NEVER_OLDER && near.lease().compareTo(NearLease.MAX_DURATION) > 0) {
             throw new IllegalArgumentException("The lease of the near cache is " + near.lease()
                     + ", and every transaction that changes the cache would wait that long. Expected at most "
-                    + Lease.LONGEST + ", or a cache that is " + Agreement.SOON_EQUAL.id());
+                    + NearLease.MAX_DURATION + ", or a cache that is " + Agreement.SOON_EQUAL.id());
         }
     }
 
@@ -217,23 +235,23 @@ public final class CacheSpec<V> {
                 agreement,
                 times.expiry.toMillis(),
                 times.absence.toMillis(),
-                times.load.toMillis(),
-                times.patience.toNanos(),
-                times.ahead.toMillis(),
+                times.maxLoad.toMillis(),
+                times.maxWait.toNanos(),
+                times.refreshAhead.toMillis(),
                 bypass,
                 replicas,
-                following,
+                followSpec,
                 near);
     }
 
     @Override
     public String toString() {
         return "CacheSpec[" + agreement.id() + ", expiry " + times.expiry + ", absence " + times.absence
-                + ", longest load " + times.load + ", waits for others " + times.patience
-                + (times.ahead.toMillis() == 0 ? "" : ", refreshes " + times.ahead + " ahead")
-                + (following == null ? "" : ", follows " + following.rules() + " within " + following.bound())
+                + ", longest load " + times.maxLoad + ", waits for others " + times.maxWait
+                + (times.refreshAhead.toMillis() == 0 ? "" : ", refreshes " + times.refreshAhead + " ahead")
+                + (followSpec == null ? "" : ", follows " + followSpec.rules() + " within " + followSpec.bound())
                 + (bypass ? "" : ", no bypass")
                 + (replicas == null ? "" : replicas ? ", replicas" : ", no replicas")
-                + (near == null ? "" : ", near " + near.entries() + " entries, lease " + near.lease()) + "]";
+                + (near == null ? "" : ", near " + near.maxEntries() + " entries, lease " + near.lease()) + "]";
     }
 }

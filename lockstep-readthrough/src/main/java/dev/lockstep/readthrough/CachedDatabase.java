@@ -1,12 +1,12 @@
 package dev.lockstep.readthrough;
 
 import dev.lockstep.client.Lockstep;
-import dev.lockstep.readthrough.internal.assembly.CacheAssembly;
+import dev.lockstep.readthrough.internal.assembly.CacheFactory;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
-import dev.lockstep.readthrough.internal.primary.DatabasePrimary;
 import dev.lockstep.readthrough.internal.primary.PrimarySearch;
+import dev.lockstep.readthrough.internal.primary.PrimaryVerifier;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import dev.lockstep.readthrough.internal.write.WriterTransactions;
@@ -40,36 +40,36 @@ import org.jspecify.annotations.Nullable;
 public final class CachedDatabase implements AutoCloseable {
 
     /** How long the first never-older cache waits for a Redis that has not answered yet. */
-    private static final Duration START_PATIENCE = Duration.ofSeconds(2);
+    private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(2);
 
-    private static final Duration START_PAUSE = Duration.ofMillis(5);
+    private static final Duration STARTUP_POLL_INTERVAL = Duration.ofMillis(5);
 
-    private static final String TRANSACTION_AWARE =
+    private static final String TRANSACTION_AWARE_PROXY_CLASS =
             "org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy";
 
     private final Lockstep redis;
-    private final DataSource own;
-    private final TimeAndRandom sources;
-    private final ConnectionChecks checks = new ConnectionChecks(this::primary, System::nanoTime);
-    private final CacheAssembly assembly;
+    private final DataSource dedicatedSource;
+    private final TimeAndRandom timeAndRandom;
+    private final ConnectionChecks connectionChecks = new ConnectionChecks(this::gateVerifier, System::nanoTime);
+    private final CacheFactory cacheFactory;
     private volatile @Nullable WriterTransactions transactions;
     private volatile boolean redisAccepted;
 
-    private CachedDatabase(Lockstep redis, DataSource database, DataSource own) {
+    private CachedDatabase(Lockstep redis, DataSource database, DataSource dedicatedSource) {
         this.redis = redis;
-        this.own = usable(own);
+        this.dedicatedSource = requireNotTransactionAware(dedicatedSource);
         AtomicLong count = new AtomicLong();
-        String process = new BigInteger(96, new SecureRandom()).setBit(96).toString(Character.MAX_RADIX);
-        sources = new TimeAndRandom(
+        String processId = new BigInteger(96, new SecureRandom()).setBit(96).toString(Character.MAX_RADIX);
+        timeAndRandom = new TimeAndRandom(
                 System::nanoTime,
                 System::currentTimeMillis,
                 () -> ThreadLocalRandom.current().nextDouble(),
-                () -> process + Long.toString(count.getAndIncrement(), Character.MAX_RADIX));
-        assembly = new CacheAssembly(redis, usable(database), checks, sources);
+                () -> processId + Long.toString(count.getAndIncrement(), Character.MAX_RADIX));
+        cacheFactory = new CacheFactory(redis, requireNotTransactionAware(database), connectionChecks, timeAndRandom);
     }
 
     /**
-     * Caches of a database, whose own connection comes out of the same source.
+     * Creates an instance that takes its dedicated connection from the application's DataSource.
      *
      * @param redis remains the caller's, and must stay open until this object is closed
      */
@@ -78,12 +78,12 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * Caches of a database, whose own connection comes out of another source.
+     * Creates an instance that takes its dedicated connection from a separate DataSource.
      *
-     * @param own leads to the same database; its default schema has the tables of Lockstep
+     * @param dedicatedSource leads to the same database; its default schema has the tables of Lockstep
      */
-    public static CachedDatabase of(Lockstep redis, DataSource database, DataSource own) {
-        return new CachedDatabase(redis, database, own);
+    public static CachedDatabase of(Lockstep redis, DataSource database, DataSource dedicatedSource) {
+        return new CachedDatabase(redis, database, dedicatedSource);
     }
 
     /**
@@ -95,13 +95,13 @@ public final class CachedDatabase implements AutoCloseable {
      */
     public static String migration(DataSource database) throws SQLException {
         try (Connection connection = database.getConnection()) {
-            return Database.of(connection).migration();
+            return Dialect.of(connection).migration();
         }
     }
 
-    private static DataSource usable(DataSource source) {
+    private static DataSource requireNotTransactionAware(DataSource source) {
         for (Class<?> type = source.getClass(); type != null; type = type.getSuperclass()) {
-            if (type.getName().equals(TRANSACTION_AWARE)) {
+            if (type.getName().equals(TRANSACTION_AWARE_PROXY_CLASS)) {
                 throw new IllegalArgumentException(
                         "This DataSource gives the connection of the current transaction, whose"
                                 + " changes nobody else may see. Expected one that gives a connection of its own: the one that the"
@@ -118,7 +118,7 @@ public final class CachedDatabase implements AutoCloseable {
      * @param url a JDBC address that leads straight to the primary, without a pooler
      */
     public CachedDatabase followAs(@Nullable String url, @Nullable String user, @Nullable String password) {
-        assembly.logAccess().choose(url, user, password);
+        cacheFactory.logAccess().overrideLogin(url, user, password);
         return this;
     }
 
@@ -129,7 +129,7 @@ public final class CachedDatabase implements AutoCloseable {
      * @throws IllegalArgumentException if it is less than 16 MB
      */
     public CachedDatabase maxSlotWalBytes(long bytes) {
-        assembly.logAccess().maxSlotWalBytes(bytes);
+        cacheFactory.logAccess().maxSlotWalBytes(bytes);
         return this;
     }
 
@@ -145,11 +145,11 @@ public final class CachedDatabase implements AutoCloseable {
         if (redisAccepted) {
             return;
         }
-        long began = System.nanoTime();
+        long startNanos = System.nanoTime();
         while (redis.topology().version() == 0
-                && System.nanoTime() - began < START_PATIENCE.toNanos()
+                && System.nanoTime() - startNanos < STARTUP_TIMEOUT.toNanos()
                 && !Thread.currentThread().isInterrupted()) {
-            LockSupport.parkNanos(START_PAUSE.toNanos());
+            LockSupport.parkNanos(STARTUP_POLL_INTERVAL.toNanos());
         }
         String reason = redis.topology().unkeptPromises().get(Promise.DATABASE_CACHE);
         if (reason != null) {
@@ -170,22 +170,22 @@ public final class CachedDatabase implements AutoCloseable {
      *     or a right, if its log cannot be followed as the spec asks, or if {@link #checkRedis} fails; the message says which, and what to do
      */
     public <K, V> ReadThrough<K, V> cache(String name, Loader<K, V> loader, CacheSpec<V> spec) throws SQLException {
-        return open(name, name, loader, spec);
+        return createCache(name, name, loader, spec);
     }
 
-    private <K, V> ReadThrough<K, V> open(
+    private <K, V> ReadThrough<K, V> createCache(
             String name, String namespace, @Nullable Loader<K, V> loader, CacheSpec<V> spec) throws SQLException {
         if (name.isBlank()) {
             throw new IllegalArgumentException("A cache needs a name; got \"" + name + "\"");
         }
-        spec.mustFit();
+        spec.validate();
         CacheConfig<V> config = spec.toConfig();
         boolean neverOlder = config.agreement() == Agreement.NEVER_OLDER;
         if (neverOlder) {
             checkRedis();
         }
-        return new ReadThrough<>(assembly.cache(
-                name, Namespace.of(namespace).name(), loader, config, neverOlder ? transactions() : null));
+        return new ReadThrough<>(cacheFactory.createCache(
+                name, Namespace.of(namespace).name(), loader, config, neverOlder ? getOrCreateTransactions() : null));
     }
 
     /**
@@ -206,32 +206,33 @@ public final class CachedDatabase implements AutoCloseable {
      * @param name identifies it in meters and messages, and is the same in every process that shares it
      */
     public <K, V> ReadThrough<K, V> cacheIn(String namespace, String name, CacheSpec<V> spec) throws SQLException {
-        if (spec.toConfig().aheadMillis() > 0) {
+        if (spec.toConfig().refreshAheadMillis() > 0) {
             throw new IllegalArgumentException(
                     "The cache " + name + " has refreshAhead, but no loader. Give it one, or do without refreshAhead");
         }
-        return open(name, namespace, null, spec);
+        return createCache(name, namespace, null, spec);
     }
 
     /**
-     * Whether a value may be {@linkplain Lookup#fill kept} that was read by a connection of the application: whether it is
-     * committed, and not older than the lookup. In doubt it is not. Ask after the load.
+     * Whether a value read on an application connection may be {@linkplain Lookup#fill cached}: it must be committed, and not older than
+     * the lookup. Returns false if that is uncertain. Call it after the load.
      *
-     * @param older whether its transaction began before the lookup
+     * @param predatesLookup whether the connection's transaction began before the lookup
      */
-    public boolean mayKeepWhatWasReadBy(Connection connection, boolean older) {
-        return checkConnections(true).mayKeep(connection, older);
+    public boolean mayKeepWhatWasReadBy(Connection connection, boolean predatesLookup) {
+        return checkConnections(true).mayKeep(connection, predatesLookup);
     }
 
     /**
      * Begins a check of the connections that one load, or any other work of the application, takes.
      *
-     * @param mayWantReplica whether to end only connections to former primaries. That is all it does while no cache is never older
+     * @param mayWantReplica whether to discard only connections to former primaries, and accept replicas. Implied while there is no
+     *     never-older cache
      */
     public PrimaryCheck checkConnections(boolean mayWantReplica) {
         return new PrimaryCheck(
-                checks,
-                mayWantReplica || !checks.hasGate()
+                connectionChecks,
+                mayWantReplica || !connectionChecks.hasGate()
                         ? PrimarySearch.Goal.NO_FORMER_PRIMARY
                         : PrimarySearch.Goal.NO_UNWANTED_REPLICA);
     }
@@ -242,31 +243,33 @@ public final class CachedDatabase implements AutoCloseable {
      * replica.
      */
     public boolean mayKeepWhatWasReadByAnyConnection() {
-        return checks.areAllPublic();
+        return connectionChecks.allReadsReachPrimary();
     }
 
-    private @Nullable DatabasePrimary primary() {
-        WriterTransactions known = transactions;
-        return known == null ? null : known.gate().primary();
+    private @Nullable PrimaryVerifier gateVerifier() {
+        WriterTransactions current = transactions;
+        return current == null ? null : current.gate().primaryVerifier();
     }
 
-    private synchronized WriterTransactions transactions() throws SQLException {
-        WriterTransactions known = transactions;
-        if (known == null) {
-            known = new WriterTransactions(
-                    new DatabaseGate(own, redis::topology, sources.clock(), sources.words()), sources.clock());
-            transactions = known;
+    private synchronized WriterTransactions getOrCreateTransactions() throws SQLException {
+        WriterTransactions current = transactions;
+        if (current == null) {
+            current = new WriterTransactions(
+                    new DatabaseGate(
+                            dedicatedSource, redis::topology, timeAndRandom.nanoClock(), timeAndRandom.uniqueIds()),
+                    timeAndRandom.nanoClock());
+            transactions = current;
         }
-        return known;
+        return current;
     }
 
     /** Returns its connection to the pool. From then on its caches bypass Redis, and their writers fail. */
     @Override
     public synchronized void close() {
-        assembly.close();
-        WriterTransactions known = transactions;
-        if (known != null) {
-            known.gate().close();
+        cacheFactory.close();
+        WriterTransactions current = transactions;
+        if (current != null) {
+            current.gate().close();
         }
     }
 }

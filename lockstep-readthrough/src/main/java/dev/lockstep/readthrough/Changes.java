@@ -1,8 +1,8 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.internal.redis.Cell;
-import dev.lockstep.readthrough.internal.redis.Cells;
-import dev.lockstep.readthrough.internal.write.Writer;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.write.Invalidator;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLTransientException;
@@ -36,41 +36,43 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Changes {
 
-    /** For each cache, the keys to delete, by the locks of their namespaces. */
-    private final Map<ReadThrough<?, ?>, Map<Integer, Set<Cell>>> changed = new LinkedHashMap<>();
+    /** The Redis keys to delete, by cache and then by the lock ID of their namespace. */
+    private final Map<ReadThrough<?, ?>, Map<Integer, Set<RedisKey>>> keysByCache = new LinkedHashMap<>();
 
     /** Adds some keys of a cache. */
     public <K> void add(ReadThrough<K, ?> cache, Collection<? extends K> keys) {
-        addCells(cache, cache.cells().ofAll(keys));
+        addRedisKeys(cache, cache.keyspace().keysToDelete(keys));
     }
 
     /** Adds a whole cache, or the namespace of a {@linkplain ReadThrough#in view}. */
     public void addAll(ReadThrough<?, ?> cache) {
-        addCells(cache, cache.cells().names());
+        addRedisKeys(cache, cache.keyspace().generationKeys());
     }
 
-    void addCells(ReadThrough<?, ?> cache, List<Cell> cells) {
-        if (!cells.isEmpty()) {
-            changed.computeIfAbsent(cache.root(), any -> new HashMap<>())
-                    .computeIfAbsent(cache.cells().lock(), any -> new LinkedHashSet<>())
-                    .addAll(cells);
+    void addRedisKeys(ReadThrough<?, ?> cache, List<RedisKey> redisKeys) {
+        if (!redisKeys.isEmpty()) {
+            keysByCache
+                    .computeIfAbsent(cache.root(), any -> new HashMap<>())
+                    .computeIfAbsent(cache.keyspace().lockId(), any -> new LinkedHashSet<>())
+                    .addAll(redisKeys);
         }
     }
 
     /** Whether this key or its whole cache is among the changes, so that the cached value is outdated. */
     public <K> boolean has(ReadThrough<K, ?> cache, K key) {
-        Map<Integer, Set<Cell>> byLock = changed.get(cache.root());
-        if (byLock == null) {
+        Map<Integer, Set<RedisKey>> keysByLock = keysByCache.get(cache.root());
+        if (keysByLock == null) {
             return false;
         }
-        Cells cells = cache.cells();
-        Cell cell = cells.of(key);
-        Set<Cell> deleted = byLock.getOrDefault(cells.lock(), Set.of());
-        return deleted.contains(cell)
-                || deleted.contains(cells.nameOf(cell))
-                || cells.parents().stream()
-                        .anyMatch(parent ->
-                                byLock.getOrDefault(parent.lock(), Set.of()).contains(parent.nameForChildren()));
+        Keyspace keyspace = cache.keyspace();
+        RedisKey redisKey = keyspace.valueKeyOf(key);
+        Set<RedisKey> deleted = keysByLock.getOrDefault(keyspace.lockId(), Set.of());
+        return deleted.contains(redisKey)
+                || deleted.contains(keyspace.generationKeyFor(redisKey))
+                || keyspace.parents().stream()
+                        .anyMatch(parent -> keysByLock
+                                .getOrDefault(parent.lockId(), Set.of())
+                                .contains(parent.generationKeyForChildren()));
     }
 
     /**
@@ -90,45 +92,52 @@ public final class Changes {
      */
     public Duration prepareCommit(Connection transaction) throws SQLException {
         long leaseNanos = invalidate(Objects.requireNonNull(transaction, "transaction"), true);
-        changed.forEach((cache, byLock) -> byLock.values().forEach(cache::dropNear));
+        keysByCache.forEach((cache, keysByLock) -> keysByLock.values().forEach(cache::evictNear));
         return Duration.ofNanos(leaseNanos);
     }
 
-    private long invalidate(@Nullable Connection transaction, boolean defersLease) throws SQLException {
-        Map<Integer, List<Cell>> cells = new HashMap<>();
+    /**
+     * Invalidates the keys of never-older caches, and returns in nanoseconds how long near caches may still serve them.
+     *
+     * @param transaction null if the changes are already committed
+     * @param deferLeaseWait whether the caller waits for that time itself
+     */
+    private long invalidate(@Nullable Connection transaction, boolean deferLeaseWait) throws SQLException {
+        Map<Integer, List<RedisKey>> keysByLock = new HashMap<>();
         Set<Integer> leaseIds = new HashSet<>();
-        List<Writer> writers = new ArrayList<>();
-        for (Map.Entry<ReadThrough<?, ?>, Map<Integer, Set<Cell>>> one : changed.entrySet()) {
-            ReadThrough<?, ?> cache = one.getKey();
-            Writer its = cache.writer();
-            if (its == null) {
+        List<Invalidator> invalidators = new ArrayList<>();
+        for (Map.Entry<ReadThrough<?, ?>, Map<Integer, Set<RedisKey>>> entry : keysByCache.entrySet()) {
+            ReadThrough<?, ?> cache = entry.getKey();
+            Invalidator invalidator = cache.invalidator();
+            if (invalidator == null) {
                 continue;
             }
-            if (!writers.isEmpty() && !its.isBeside(writers.get(0))) {
-                throw new IllegalArgumentException("These caches are not all of one CachedDatabase: " + names()
+            if (!invalidators.isEmpty() && !invalidator.hasSameDatabase(invalidators.get(0))) {
+                throw new IllegalArgumentException("These caches are not all of one CachedDatabase: " + cacheNames()
                         + ". Expected those of the database whose transaction this is. Report the other"
                         + " caches in a transaction of their own database");
             }
-            writers.add(its);
-            one.getValue()
-                    .forEach((lock, some) -> cells.computeIfAbsent(lock, any -> new ArrayList<>())
-                            .addAll(some));
-            leaseIds.add(cache.cells().leaseId());
+            invalidators.add(invalidator);
+            entry.getValue()
+                    .forEach((lock, redisKeys) -> keysByLock
+                            .computeIfAbsent(lock, any -> new ArrayList<>())
+                            .addAll(redisKeys));
+            leaseIds.add(cache.keyspace().leaseId());
             cache.countChange();
         }
-        if (writers.isEmpty()) {
+        if (invalidators.isEmpty()) {
             return 0;
         }
-        leaseIds.addAll(cells.keySet()); // another process may have opened a namespace as a cache
+        leaseIds.addAll(keysByLock.keySet()); // another process may have opened a namespace as a cache
         try {
-            for (Writer writer : writers) {
-                writer.announce();
+            for (Invalidator invalidator : invalidators) {
+                invalidator.publishLockLocation();
             }
-            return writers.get(0).invalidate(transaction, cells, leaseIds, defersLease);
+            return invalidators.get(0).invalidate(transaction, keysByLock, leaseIds, deferLeaseWait);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new SQLTransientException(
-                    "Interrupted before the cache " + names() + " was ready for the commit. Roll back", e);
+                    "Interrupted before the cache " + cacheNames() + " was ready for the commit. Roll back", e);
         }
     }
 
@@ -138,9 +147,9 @@ public final class Changes {
      * @throws io.lettuce.core.RedisException if Redis cannot be reached: then older values may stay until they expire
      */
     public void afterCommit() {
-        changed.forEach((cache, cells) -> {
-            if (cache.writer() == null) {
-                delete(cache, cells);
+        keysByCache.forEach((cache, keysByLock) -> {
+            if (cache.invalidator() == null) {
+                delete(cache, keysByLock);
             }
         });
     }
@@ -151,7 +160,7 @@ public final class Changes {
      * @throws io.lettuce.core.RedisException if Redis cannot be reached: then older values may stay until they expire
      */
     public void afterwards() {
-        changed.forEach(Changes::delete);
+        keysByCache.forEach(Changes::delete);
     }
 
     /**
@@ -164,23 +173,23 @@ public final class Changes {
         try {
             invalidate(null, false);
         } catch (SQLException e) {
-            afterwards(); // without the gate, only Redis can be told
-            changed.keySet().forEach(ReadThrough::awaitLease);
+            afterwards(); // the database is unreachable: just delete in Redis
+            keysByCache.keySet().forEach(ReadThrough::awaitNearLease);
             return;
         }
         afterCommit();
     }
 
-    private static void delete(ReadThrough<?, ?> cache, Map<Integer, Set<Cell>> byLock) {
-        cache.delete(byLock.values().stream().flatMap(Set::stream).toList());
+    private static void delete(ReadThrough<?, ?> cache, Map<Integer, Set<RedisKey>> keysByLock) {
+        cache.delete(keysByLock.values().stream().flatMap(Set::stream).toList());
     }
 
-    private String names() {
-        return changed.keySet().stream().map(ReadThrough::name).collect(Collectors.joining(", "));
+    private String cacheNames() {
+        return keysByCache.keySet().stream().map(ReadThrough::name).collect(Collectors.joining(", "));
     }
 
     @Override
     public String toString() {
-        return "Changes[" + names() + "]";
+        return "Changes[" + cacheNames() + "]";
     }
 }

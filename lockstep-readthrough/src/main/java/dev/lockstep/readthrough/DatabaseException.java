@@ -3,8 +3,8 @@ package dev.lockstep.readthrough;
 import java.sql.SQLException;
 
 /**
- * The database, or this connection to it, is not what the cache needs: a table or a right is missing, the connection only
- * reads, or it shows older commits. The message says what was seen, what was expected, and what to do next.
+ * Thrown when the database or a connection does not meet the cache's requirements: a table or a privilege is missing, the connection is
+ * read-only, or it reads from an old snapshot. The message says what was found, what was expected, and what to do.
  */
 public final class DatabaseException extends SQLException {
 

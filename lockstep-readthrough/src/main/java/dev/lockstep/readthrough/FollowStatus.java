@@ -7,18 +7,21 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a cache that {@linkplain CacheSpec#follow follows} the database's log is doing, as this process sees it. The bound holds whatever
- * this says.
+ * The status of a cache that {@linkplain CacheSpec#follow follows} the database's change log, as this process sees it.
  *
+ * <p>A <em>follower</em> is a process that reads the log and deletes the keys of changed rows. It regularly commits a heartbeat; reading
+ * that back from the log is the <em>proof</em> that it has missed no earlier change.
+ *
+ * @param bound the maximum staleness of a value, which holds whatever the status is
  * @param isFollower whether this process is one of the two that read the log
- * @param proofAge how long ago some follower last proved that it had missed nothing; before the first proof, the age of this cache. The
- *     cache's values expire when it reaches the bound
+ * @param proofAge the age of any follower's latest proof; before the first one, the age of this cache. The cache's values expire when it
+ *     reaches the bound
  * @param isProven whether there is a proof that is younger than the bound
  * @param deletedKeys how many keys this process has deleted as a follower
- * @param emptyings how often this process has seen the cache emptied, by cause: {@code table}, {@code truncate}, {@code cascade}, {@code ddl},
- *     {@code no-keys}, {@code too-many-keys} and {@code no-proof}
- * @param lastEmptying the cause of the latest one, and what was seen; null if there was none
- * @param trouble why this process's last attempt to follow has failed; null once it follows, or others do
+ * @param emptyings how often this process has seen the cache cleared, by cause: {@code table}, {@code truncate}, {@code cascade},
+ *     {@code ddl}, {@code no-keys}, {@code too-many-keys} and {@code no-proof}
+ * @param lastEmptying the cause and details of the latest clear; null if there was none
+ * @param trouble why this process's last attempt to follow failed; null once it follows, or others do
  */
 public record FollowStatus(
         Duration bound,
@@ -34,7 +37,7 @@ public record FollowStatus(
         emptyings = Collections.unmodifiableMap(new LinkedHashMap<>(emptyings));
     }
 
-    /** One line for people. */
+    /** A one-line summary. */
     @Override
     public String toString() {
         return (isProven

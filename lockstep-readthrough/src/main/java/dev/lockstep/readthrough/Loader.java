@@ -7,11 +7,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads from the database what a cache does not have.
+ * Loads missing cache values from the database.
  *
- * <p>It must read by the connection that it is given, and must not write: other callers get what it finds. The connection is in
- * autocommit; a loader that needs one moment for several statements begins a transaction on it, which is rolled back afterwards.
- * Behind a proxy that sends reads to replicas, that transaction has begun already: it keeps the load at the primary.
+ * <p>It must read on the given connection, and must not write, since other callers get its result. The connection is in autocommit; a
+ * loader that needs one snapshot for several statements begins a transaction, which is rolled back afterwards. Behind a proxy that sends
+ * reads to replicas, that transaction has already begun, to keep the load on the primary.
  *
  * @param <K> key type
  * @param <V> value type
@@ -23,15 +23,15 @@ public interface Loader<K, V> {
     @Nullable
     V load(Connection database, K key) throws Exception;
 
-    /** The values of those of these keys that have one. Loads them one by one, unless you override it. */
+    /** Loads several keys, and omits those without a value. By default it loads them one by one. */
     default Map<K, V> loadAll(Connection database, Set<K> keys) throws Exception {
-        Map<K, V> found = new LinkedHashMap<>();
+        Map<K, V> values = new LinkedHashMap<>();
         for (K key : keys) {
             V value = load(database, key);
             if (value != null) {
-                found.put(key, value);
+                values.put(key, value);
             }
         }
-        return found;
+        return values;
     }
 }

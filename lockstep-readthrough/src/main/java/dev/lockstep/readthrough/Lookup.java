@@ -52,14 +52,14 @@ public final class Lookup<V> implements AutoCloseable {
 
     /** Whether the cache would accept a value that is loaded now. If not, the caller still loads it, but it is not kept. */
     public boolean mayFill() {
-        Claim mine = claim;
-        return mine != null && mine.holds();
+        Claim currentClaim = claim;
+        return currentClaim != null && currentClaim.isHeld();
     }
 
     /**
-     * Keeps what was loaded, unless a writer has changed the key since the lookup. Does not wait for Redis.
+     * Caches a loaded value, unless a writer has changed the key since the lookup. Does not wait for Redis.
      *
-     * @param loaded must be what is committed, by a load that began after the key was looked up; null if there is nothing
+     * @param loaded committed data from a load that began after the lookup; null if the key has no value
      */
     public void fill(@Nullable V loaded) {
         fill(loaded, Long.MAX_VALUE);
@@ -74,23 +74,23 @@ public final class Lookup<V> implements AutoCloseable {
         fill(loaded, Math.max(0, TimeUnit.MILLISECONDS.convert(maxExpiry)));
     }
 
-    private void fill(@Nullable V loaded, long maxMillis) {
-        Claim mine = claim;
-        ValueCodec<V> writer = codec;
-        if (mine != null && writer != null) {
-            String payload = Payload.of(loaded, writer);
+    private void fill(@Nullable V loaded, long maxTtlMillis) {
+        Claim currentClaim = claim;
+        ValueCodec<V> valueCodec = codec;
+        if (currentClaim != null && valueCodec != null) {
+            String payload = Payload.encode(loaded, valueCodec);
             claim = null;
-            mine.loaded(payload, maxMillis);
+            currentClaim.fill(payload, maxTtlMillis);
         }
     }
 
     /** Gives back the right to fill the key if it was not used, so that others may do so. */
     @Override
     public void close() {
-        Claim mine = claim;
+        Claim currentClaim = claim;
         claim = null;
-        if (mine != null) {
-            mine.close();
+        if (currentClaim != null) {
+            currentClaim.close();
         }
     }
 }

@@ -3,12 +3,13 @@ package dev.lockstep.readthrough;
 import java.util.List;
 
 /**
- * A part of a cache that has its own keys and is cleared by itself, such as that of one tenant.
+ * A part of a cache that has its own keys and can be cleared separately, such as that of one tenant.
  *
- * @param name begins its keys in Redis, in place of the cache's name
+ * @param name the prefix of its Redis keys, in place of the cache's name
  * @param variant usually empty. Readers get only values that were stored with their own variant; writers delete those of any
- * @param parents the names of other namespaces. Clearing one of them clears this one too, for readers that name it
- * @param keysInLog false if a followed cache's keys may differ from the column's values. Their values then live at most the bound
+ * @param parents the names of other namespaces. Clearing one of them clears this one too, for readers that list it
+ * @param keysInLog for a cache that {@linkplain CacheSpec#follow follows} the database's log: false if keys may differ from the logged
+ *     column values. Their values then expire within the cache's staleness bound
  * @see ReadThrough#in
  */
 public record Namespace(String name, String variant, List<String> parents, boolean keysInLog) {

@@ -3,10 +3,10 @@ package dev.lockstep.readthrough;
 import dev.lockstep.readthrough.internal.jdbc.MysqlSession;
 import dev.lockstep.readthrough.internal.jdbc.Sql;
 import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
-import dev.lockstep.readthrough.internal.primary.ConnectionChecks.Asked;
-import dev.lockstep.readthrough.internal.primary.DatabasePrimary;
-import dev.lockstep.readthrough.internal.primary.Origin;
+import dev.lockstep.readthrough.internal.primary.ConnectionChecks.LastCheck;
 import dev.lockstep.readthrough.internal.primary.PrimarySearch;
+import dev.lockstep.readthrough.internal.primary.PrimaryVerifier;
+import dev.lockstep.readthrough.internal.primary.ReadOrigin;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.IdentityHashMap;
@@ -14,11 +14,11 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Leads one load to the database's primary, and says whether that has answered it. This is for frameworks that take the load's
- * connections themselves, like the starter for Spring Boot. {@link ReadThrough#get} needs none of it.
+ * Routes one cache load to the database's primary, and reports whether the primary answered it. This is for frameworks that take the load's
+ * connections themselves, like the Spring Boot starter. {@link ReadThrough#get} does not need it.
  *
- * <p>Call {@link #discards} for each connection that is taken or given back, {@link #prepare} before each statement, and {@link
- * #mayKeep} after the last one. Belongs to one thread at a time.
+ * <p>Call {@link #discards} for each connection that is borrowed or returned, {@link #prepare} before each statement, and {@link #mayKeep}
+ * after the last one. Not thread-safe.
  */
 public final class PrimaryCheck {
 
@@ -42,27 +42,31 @@ public final class PrimaryCheck {
     private final PrimarySearch.Goal goal;
     private @Nullable PrimarySearch search;
 
-    private long changes;
-    private @Nullable Origin stray;
+    /** How often the primary had changed when the load began. */
+    private long initialChangeCount;
+
+    private @Nullable ReadOrigin nonPrimaryOrigin;
 
     /** Where the physical connections led before the load used them. */
-    private final IdentityHashMap<Connection, Origin> before = new IdentityHashMap<>(2);
+    private final IdentityHashMap<Connection, ReadOrigin> originsBeforeLoad = new IdentityHashMap<>(2);
 
     /** The write counts of the physical connections whose transactions were idle after the lookup. */
     private final IdentityHashMap<Connection, OptionalLong> writesWhenIdle = new IdentityHashMap<>(2);
 
-    private boolean pinned;
-    private boolean unpinned;
+    /** Whether a statement ran in a transaction that makes a read/write-splitting proxy use the primary. */
+    private boolean ranPinned;
+
+    private boolean ranUnpinned;
 
     /** Whether a statement ran on a server that was not known as the primary then. */
-    private boolean unproven;
+    private boolean ranUnverified;
 
     private boolean unsure;
 
     PrimaryCheck(ConnectionChecks checks, PrimarySearch.Goal goal) {
         this.checks = checks;
         this.goal = goal;
-        changes = checks.changesOfPrimary();
+        initialChangeCount = checks.primaryChangeCount();
     }
 
     /** Waits up to a second if this process has just lost its own connection to the database. Call this before a load that needs the primary. */
@@ -72,75 +76,78 @@ public final class PrimaryCheck {
 
     /** Forgets who has answered so far, before the load runs again. */
     public void restart() {
-        changes = checks.changesOfPrimary();
-        stray = null;
-        before.clear();
-        pinned = false;
-        unpinned = false;
-        unproven = false;
+        initialChangeCount = checks.primaryChangeCount();
+        nonPrimaryOrigin = null;
+        originsBeforeLoad.clear();
+        ranPinned = false;
+        ranUnpinned = false;
+        ranUnverified = false;
         unsure = false;
     }
 
     /**
-     * Ends a connection if it leads to the wrong server and the pool may have a better one. Returns whether it did. Sends a query only
-     * if the connection is new, or the primary may have changed since the last time.
+     * Aborts a connection if it leads to the wrong server and the pool may have a better one. Returns whether it did. Sends a query only if
+     * the connection is new, or the primary may have changed since the last check.
      *
-     * @param connection must be in no transaction of anybody else
+     * @param connection must not be in anybody else's transaction
      */
     public boolean discards(Connection connection) {
         try {
-            DatabasePrimary primary = checks.primary(connection);
-            Connection physical = Sql.physical(connection);
-            Asked last = checks.asked.get(physical);
-            if (primary.isSplit() || (last != null && last.holds(primary) && isSettled(last.origin(), primary))) {
+            PrimaryVerifier verifier = checks.verifierFor(connection);
+            Connection physical = Sql.physicalConnection(connection);
+            LastCheck lastCheck = checks.lastChecks.get(physical);
+            if (verifier.isReadWriteSplit()
+                    || (lastCheck != null
+                            && lastCheck.isCurrent(verifier)
+                            && isAcceptable(lastCheck.origin(), verifier))) {
                 return false;
             }
-            long known = primary.known.changes();
-            Origin origin = primary.origin(connection);
-            if (!isLenient()) {
-                origin = primary.challenge(connection, origin);
+            long changeCount = verifier.tracker.changeCount();
+            ReadOrigin origin = verifier.originOf(connection);
+            if (!allowsReplicas()) {
+                origin = verifier.checkForSuccessor(connection, origin);
             }
-            if (last != null && last.wasPrimary() && origin.kind() == Origin.Kind.FORMER) {
+            if (lastCheck != null && lastCheck.wasPrimary() && origin.kind() == ReadOrigin.Kind.FORMER_PRIMARY) {
                 Sql.discard(connection); // nobody has chosen it as a replica
                 return true;
             }
-            if (search(primary).discards(connection, origin)) {
+            if (getOrStartSearch(verifier).discardIfWrongServer(connection, origin)) {
                 return true;
             }
-            before.put(physical, origin);
-            checks.asked.put(physical, new Asked(primary, known, origin));
+            originsBeforeLoad.put(physical, origin);
+            checks.lastChecks.put(physical, new LastCheck(verifier, changeCount, origin));
             if (!connection.getAutoCommit()) {
                 connection.rollback();
             }
         } catch (SQLException e) {
-            // It is broken, and its user will be told.
+            // The connection is broken; its next use reports that.
         }
         return false;
     }
 
-    private boolean isSettled(Origin origin, DatabasePrimary primary) {
-        return origin.isNewest()
-                || primary.failedSearches.isWanted(origin.server())
-                || (isLenient() && origin.kind() != Origin.Kind.FORMER);
+    private boolean isAcceptable(ReadOrigin origin, PrimaryVerifier verifier) {
+        return origin.hasAllCommits()
+                || verifier.failedSearches.isIntendedReplica(origin.server())
+                || (allowsReplicas() && origin.kind() != ReadOrigin.Kind.FORMER_PRIMARY);
     }
 
-    private boolean isLenient() {
+    private boolean allowsReplicas() {
         return goal == PrimarySearch.Goal.NO_FORMER_PRIMARY;
     }
 
-    private PrimarySearch search(DatabasePrimary primary) {
-        PrimarySearch begun = search;
-        if (begun == null) {
-            begun = new PrimarySearch(primary.failedSearches, goal);
-            search = begun;
+    private PrimarySearch getOrStartSearch(PrimaryVerifier verifier) {
+        PrimarySearch current = search;
+        if (current == null) {
+            current = new PrimarySearch(verifier.failedSearches, goal);
+            search = current;
         }
-        return begun;
+        return current;
     }
 
     /** Whether a proxy was seen to send reads to replicas, so that only {@linkplain #prepare prepared} statements reach the primary. */
     public boolean isBehindProxy() {
-        DatabasePrimary primary = checks.known();
-        return primary != null && primary.isSplit();
+        PrimaryVerifier verifier = checks.currentVerifier();
+        return verifier != null && verifier.isReadWriteSplit();
     }
 
     /**
@@ -150,30 +157,30 @@ public final class PrimaryCheck {
      * @return whether it has turned off autocommit
      */
     public boolean prepare(Connection connection) {
-        boolean begins = false;
+        boolean beganTransaction = false;
         try {
-            DatabasePrimary primary = checks.primary(connection);
-            if (primary.isSplit()) {
-                begins = connection.getAutoCommit();
-                pinned = true;
-                note(primary.pin(connection));
-                return begins;
+            PrimaryVerifier verifier = checks.verifierFor(connection);
+            if (verifier.isReadWriteSplit()) {
+                beganTransaction = connection.getAutoCommit();
+                ranPinned = true;
+                recordOrigin(verifier.pinToPrimary(connection));
+                return beganTransaction;
             }
-            unpinned = true;
-            Connection physical = Sql.physical(connection);
-            if (primary.known.mayMissChanges() && !before.containsKey(physical)) {
-                before.put(physical, primary.origin(connection));
+            ranUnpinned = true;
+            Connection physical = Sql.physicalConnection(connection);
+            if (verifier.tracker.mayMissChanges() && !originsBeforeLoad.containsKey(physical)) {
+                originsBeforeLoad.put(physical, verifier.originOf(connection));
             }
-            Origin origin = before.get(physical);
+            ReadOrigin origin = originsBeforeLoad.get(physical);
             if (origin != null) {
-                note(origin);
+                recordOrigin(origin);
             } else {
-                unproven |= !isKnownAtPrimary(connection);
+                ranUnverified |= !isKnownAtPrimary(connection);
             }
         } catch (SQLException e) {
-            unsure = true; // the statement itself will tell its caller what is wrong
+            unsure = true; // the statement itself will report the failure
         }
-        return begins;
+        return beganTransaction;
     }
 
     /** Whether {@link #markIfIdle} may succeed. Sends no query. */
@@ -196,48 +203,54 @@ public final class PrimaryCheck {
             if (writes.isEmpty() || !mayBeIdle(connection)) {
                 return false;
             }
-            writesWhenIdle.put(Sql.physical(connection), writes);
+            writesWhenIdle.put(Sql.physicalConnection(connection), writes);
             return true;
         } catch (SQLException e) {
             return false;
         }
     }
 
-    /** A flag that the load has not set proves nothing, since a proxy may never set it. */
+    /**
+     * Requires the driver's in-transaction flag to be set now. Otherwise its being clear earlier proves nothing, since a proxy may never
+     * set it.
+     */
     private boolean hasOnlyReadSinceIdle(Connection connection) throws SQLException {
-        OptionalLong writes = writesWhenIdle.get(Sql.physical(connection));
+        OptionalLong writes = writesWhenIdle.get(Sql.physicalConnection(connection));
         return writes != null
                 && MysqlSession.state(connection) == MysqlSession.State.IN_TRANSACTION
                 && writes.equals(MysqlSession.writeCount(connection));
     }
 
     /**
-     * Whether a value may be {@linkplain Lookup#fill kept} that this connection has read: whether the primary has answered, and with
-     * what is committed. In doubt it may not.
+     * Whether a value read on this connection may be {@linkplain Lookup#fill cached}: the primary must have answered, with committed data.
+     * Returns false if that is uncertain.
      *
-     * @param older whether its transaction began before the lookup
+     * @param predatesLookup whether the connection's transaction began before the cache lookup
      */
-    public boolean mayKeep(Connection connection, boolean older) {
+    public boolean mayKeep(Connection connection, boolean predatesLookup) {
         try {
-            DatabasePrimary primary = checks.primary(connection);
+            PrimaryVerifier verifier = checks.verifierFor(connection);
             boolean forbidsDirtyReads = false;
-            if (!pinned) {
-                DatabasePrimary.Answer answer = primary.askAsRead(connection);
-                forbidsDirtyReads = answer.forbidsDirtyReads();
-                Origin origin = primary.origin(connection, answer);
-                note(origin);
+            if (!ranPinned) {
+                PrimaryVerifier.ServerStatus status = verifier.queryReadRoute(connection);
+                forbidsDirtyReads = status.forbidsDirtyReads();
+                ReadOrigin origin = verifier.originOf(connection, status);
+                recordOrigin(origin);
                 // A successor may have answered before its promotion.
-                unsure |= unproven && origin.kind() == Origin.Kind.SUCCESSOR;
-                unsure |= !older && primary.isSplit(); // the proxy may have sent the load elsewhere than the question
-                if (origin.kind() != Origin.Kind.PRIMARY || primary.isSplit()) {
-                    checks.asked.computeIfPresent(Sql.physical(connection), (any, last) -> last.outdated());
+                unsure |= ranUnverified && origin.kind() == ReadOrigin.Kind.SUCCESSOR;
+                unsure |= !predatesLookup
+                        && verifier.isReadWriteSplit(); // load and check may have been routed differently
+                if (origin.kind() != ReadOrigin.Kind.PRIMARY || verifier.isReadWriteSplit()) {
+                    checks.lastChecks.computeIfPresent(
+                            Sql.physicalConnection(connection), (any, lastCheck) -> lastCheck.outdated());
                     return false;
                 }
             }
             return outcome() == Outcome.PRIMARY
-                    && checks.showsCommitted(connection, older && !hasOnlyReadSinceIdle(connection), forbidsDirtyReads);
+                    && checks.readsLatestCommitted(
+                            connection, predatesLookup && !hasOnlyReadSinceIdle(connection), forbidsDirtyReads);
         } catch (SQLException e) {
-            unsure |= unproven;
+            unsure |= ranUnverified;
             return false;
         }
     }
@@ -245,32 +258,35 @@ public final class PrimaryCheck {
     /** Whether a connection was seen to lead to the server that is still the primary. Sends no query. */
     public boolean isKnownAtPrimary(Connection connection) {
         try {
-            Asked last = checks.asked.get(Sql.physical(connection));
-            return !isBehindProxy() && last != null && last.wasPrimary() && last.holds(checks.primary(connection));
+            LastCheck lastCheck = checks.lastChecks.get(Sql.physicalConnection(connection));
+            return !isBehindProxy()
+                    && lastCheck != null
+                    && lastCheck.wasPrimary()
+                    && lastCheck.isCurrent(checks.verifierFor(connection));
         } catch (SQLException e) {
             return false;
         }
     }
 
-    private void note(Origin origin) {
-        if (!origin.isNewest()) {
-            stray = origin;
+    private void recordOrigin(ReadOrigin origin) {
+        if (!origin.hasAllCommits()) {
+            nonPrimaryOrigin = origin;
         }
     }
 
     /** Who has answered since this check was made or restarted. */
     public Outcome outcome() {
-        Origin origin = stray;
-        DatabasePrimary primary = checks.known();
-        boolean wasSplitUnseen = unpinned && isBehindProxy();
-        if (unsure || wasSplitUnseen || (unproven && changes != checks.changesOfPrimary())) {
+        ReadOrigin origin = nonPrimaryOrigin;
+        PrimaryVerifier verifier = checks.currentVerifier();
+        boolean mayHaveBeenRerouted = ranUnpinned && isBehindProxy();
+        if (unsure || mayHaveBeenRerouted || (ranUnverified && initialChangeCount != checks.primaryChangeCount())) {
             return Outcome.UNSURE;
         }
-        if (origin == null || primary == null) {
+        if (origin == null || verifier == null) {
             return Outcome.PRIMARY;
         }
-        boolean isChosen = primary.failedSearches.isWanted(origin.server())
-                || (origin.kind() != Origin.Kind.FORMER && primary.known.isThere());
+        boolean isChosen = verifier.failedSearches.isIntendedReplica(origin.server())
+                || (origin.kind() != ReadOrigin.Kind.FORMER_PRIMARY && verifier.tracker.isPrimaryAvailable());
         return isChosen ? Outcome.CHOSEN_REPLICA : Outcome.NO_PRIMARY;
     }
 }

@@ -4,17 +4,17 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.View;
 import dev.lockstep.readthrough.internal.assembly.CacheComponents;
 import dev.lockstep.readthrough.internal.follow.FollowedCache;
-import dev.lockstep.readthrough.internal.protocol.Naming;
-import dev.lockstep.readthrough.internal.read.Loads;
+import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
+import dev.lockstep.readthrough.internal.read.LoadExecutor;
 import dev.lockstep.readthrough.internal.read.LookupResult;
 import dev.lockstep.readthrough.internal.read.NearValues;
-import dev.lockstep.readthrough.internal.read.Reads;
+import dev.lockstep.readthrough.internal.read.ReadExecutor;
 import dev.lockstep.readthrough.internal.read.Refreshes;
-import dev.lockstep.readthrough.internal.redis.Cell;
-import dev.lockstep.readthrough.internal.redis.Cells;
-import dev.lockstep.readthrough.internal.redis.RecentNames;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RecentGenerations;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.Warnings;
-import dev.lockstep.readthrough.internal.write.Writer;
+import dev.lockstep.readthrough.internal.write.Invalidator;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Collection;
@@ -53,76 +53,77 @@ import org.jspecify.annotations.Nullable;
 public final class ReadThrough<K, V> {
 
     /** How long a deletion is retried. Each attempt waits out a failover. */
-    private static final long REPEATED = TimeUnit.SECONDS.toNanos(5);
+    private static final long DELETE_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** The cache that this object is a view of, or this object. */
     private final ReadThrough<K, V> root;
 
     /** Null if the cache has a loader. */
-    private final @Nullable Function<Namespace, Naming> namespaceNaming;
+    private final @Nullable Function<Namespace, GenerationPolicy> namespacePolicies;
 
-    private final Cells cells;
-    private final Reads<K, V> reads;
-    private final Loads<K, V> loads;
-    private final LongSupplier clock;
+    private final Keyspace keyspace;
+    private final ReadExecutor<K, V> reads;
+    private final LoadExecutor<K, V> loads;
+    private final LongSupplier nanoClock;
     private final Warnings warnings;
     private final Refreshes<K, V> refreshes;
     private final @Nullable NearValues<K, V> near;
     private final View<String, String> redis;
-    private final @Nullable Writer writer;
-    private final LongAdder changes;
+    private final @Nullable Invalidator invalidator;
+    private final LongAdder changeCount;
 
     ReadThrough(CacheComponents<K, V> components) {
         root = this;
-        changes = new LongAdder();
-        namespaceNaming = components.namespaceNaming();
-        cells = components.cells();
+        changeCount = new LongAdder();
+        namespacePolicies = components.namespaceNaming();
+        keyspace = components.cells();
         loads = components.loads();
-        clock = components.clock();
+        nanoClock = components.clock();
         warnings = components.warnings();
         reads = components.reads();
         refreshes = components.refreshes();
         near = components.near();
         redis = components.redis();
-        writer = components.writer();
+        invalidator = components.writer();
     }
 
-    private ReadThrough(ReadThrough<K, V> root, Cells cells) {
+    private ReadThrough(ReadThrough<K, V> root, Keyspace keyspace) {
         this.root = root;
-        this.cells = cells;
-        changes = root.changes;
-        namespaceNaming = root.namespaceNaming;
+        this.keyspace = keyspace;
+        changeCount = root.changeCount;
+        namespacePolicies = root.namespacePolicies;
         loads = root.loads;
-        clock = root.clock;
+        nanoClock = root.nanoClock;
         warnings = root.warnings;
         reads = root.reads;
         refreshes = root.refreshes;
         near = root.near;
         redis = root.redis;
-        writer = root.writer;
+        invalidator = root.invalidator;
     }
 
     /**
-     * A view of this cache that reads, changes and clears only one namespace. Views share the cache's near cache and counters, and
-     * hold no other state, so create one for each call.
+     * A view of this cache that reads, changes and clears only one namespace. Views share the cache's near cache and counters, and hold no
+     * other state, so create one for each call.
      *
-     * <p>A follower knows only the cache's default namespace. In a followed cache, values of any other live at most the bound,
-     * unless the default one is its parent and all rules are {@code table(*)}.
+     * <p>If the cache {@linkplain CacheSpec#follow follows} the database's log, that invalidates only the default namespace. Values of any
+     * other expire within the staleness bound, unless the default one is its parent and all rules are {@code table(*)}.
      *
      * @throws IllegalStateException if the cache has a loader
      */
     public ReadThrough<K, V> in(Namespace namespace) {
-        if (namespaceNaming == null) {
-            throw new IllegalStateException("The cache " + cells + " has a loader, which cannot tell namespaces apart."
-                    + " Create it without one, and use lookUp(key)");
+        if (namespacePolicies == null) {
+            throw new IllegalStateException(
+                    "The cache " + keyspace + " has a loader, which cannot tell namespaces apart."
+                            + " Create it without one, and use lookUp(key)");
         }
-        Cells other = root.cells.in(namespace, namespaceNaming.apply(namespace));
-        return other == root.cells ? root : new ReadThrough<>(root, other);
+        Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicies.apply(namespace));
+        return other == root.keyspace ? root : new ReadThrough<>(root, other);
     }
 
     /** As {@link #in(Namespace)}, for a namespace whose values have another format than the cache's {@link CacheSpec} says. */
     public ReadThrough<K, V> in(Namespace namespace, ValueCodec<V> codec) {
-        return new ReadThrough<>(root, in(namespace).cells.withCodec(codec));
+        return new ReadThrough<>(root, in(namespace).keyspace.withCodec(codec));
     }
 
     /**
@@ -133,8 +134,8 @@ public final class ReadThrough<K, V> {
      * @throws LoadException if it has to be loaded, and the database or the loader fails, or a never-older cache cannot reach the primary
      */
     public @Nullable V get(K key) {
-        LookupResult<V> found = near == null ? null : near.find(cells, key);
-        return found == null ? reads.get(cells, key) : found.value();
+        LookupResult<V> nearHit = near == null ? null : near.find(keyspace, key);
+        return nearHit == null ? reads.get(keyspace, key) : nearHit.value();
     }
 
     /**
@@ -143,7 +144,7 @@ public final class ReadThrough<K, V> {
      * <p>Waits like {@link #get} while another caller loads the value.
      */
     public Lookup<V> lookUp(K key) {
-        return lookUp(key, Reads.Wait.FULL);
+        return lookUp(key, ReadExecutor.WaitMode.FULL);
     }
 
     /**
@@ -151,7 +152,7 @@ public final class ReadThrough<K, V> {
      * ones last at most twice as long as the load that followed it, which ends when the result is filled or closed.
      */
     public Lookup<V> lookUpWithAdaptiveWait(K key) {
-        return lookUp(key, Reads.Wait.ADAPTIVE);
+        return lookUp(key, ReadExecutor.WaitMode.ADAPTIVE);
     }
 
     /**
@@ -159,25 +160,25 @@ public final class ReadThrough<K, V> {
      * waiting for that connection. It then loads, too, and its value is not kept.
      */
     public Lookup<V> lookUpWithoutWaiting(K key) {
-        return lookUp(key, Reads.Wait.NONE);
+        return lookUp(key, ReadExecutor.WaitMode.NONE);
     }
 
-    private Lookup<V> lookUp(K key, Reads.Wait wait) {
-        LookupResult<V> found = near == null ? null : near.find(cells, key);
-        return new Lookup<>(found == null ? reads.claim(cells, key, wait) : found);
+    private Lookup<V> lookUp(K key, ReadExecutor.WaitMode wait) {
+        LookupResult<V> nearHit = near == null ? null : near.find(keyspace, key);
+        return new Lookup<>(nearHit == null ? reads.lookUp(keyspace, key, wait) : nearHit);
     }
 
     /** As {@link #lookUp}, for a caller that will not fill a missing value. Does not wait for other loads. */
     public Lookup<V> peek(K key) {
-        LookupResult<V> found = near == null ? null : near.find(cells, key);
-        return new Lookup<>(found == null ? reads.peek(cells, key) : found);
+        LookupResult<V> nearHit = near == null ? null : near.find(keyspace, key);
+        return new Lookup<>(nearHit == null ? reads.peek(keyspace, key) : nearHit);
     }
 
     /** The values of those of the keys that have one, in the order of the keys. What is missing is loaded together. */
     public Map<K, V> getAll(Collection<? extends K> keys) {
         return near == null
-                ? reads.getAll(cells, keys)
-                : near.getAll(cells, keys, missing -> reads.getAll(cells, missing));
+                ? reads.getAll(keyspace, keys)
+                : near.getAll(keyspace, keys, missing -> reads.getAll(keyspace, missing));
     }
 
     /**
@@ -191,12 +192,12 @@ public final class ReadThrough<K, V> {
      * @throws SQLException if the database refuses; then roll back
      */
     public void changing(Connection transaction, Collection<? extends K> keys) throws SQLException {
-        changing(transaction, cells.ofAll(keys), "changed(keys)");
+        invalidateBeforeCommit(transaction, keyspace.keysToDelete(keys), "changed(keys)");
     }
 
     /** As {@link #changing(Connection, Collection)}, for one key. */
     public void changing(Connection transaction, K key) throws SQLException {
-        changing(transaction, cells.ofAll(List.of(key)), "changed(keys)");
+        invalidateBeforeCommit(transaction, keyspace.keysToDelete(List.of(key)), "changed(keys)");
     }
 
     /**
@@ -204,17 +205,18 @@ public final class ReadThrough<K, V> {
      * one key, and 20 ms more.
      */
     public void changingAll(Connection transaction) throws SQLException {
-        changing(transaction, cells.names(), "changedAll()");
+        invalidateBeforeCommit(transaction, keyspace.generationKeys(), "changedAll()");
     }
 
-    private void changing(Connection transaction, List<Cell> changed, String instead) throws SQLException {
-        if (writer == null) {
-            throw new IllegalStateException("The cache " + cells + " is " + Agreement.SOON_EQUAL.id()
-                    + ", so that nothing can be done for it before a commit. Call " + instead
+    private void invalidateBeforeCommit(Connection transaction, List<RedisKey> redisKeys, String alternativeMethod)
+            throws SQLException {
+        if (invalidator == null) {
+            throw new IllegalStateException("The cache " + keyspace + " is " + Agreement.SOON_EQUAL.id()
+                    + ", so that nothing can be done for it before a commit. Call " + alternativeMethod
                     + " after the commit, or make the cache never-older");
         }
         Changes pending = new Changes();
-        pending.addCells(this, changed);
+        pending.addRedisKeys(this, redisKeys);
         pending.beforeCommit(transaction);
     }
 
@@ -227,62 +229,64 @@ public final class ReadThrough<K, V> {
      */
     public void changed(Collection<? extends K> keys) {
         warnIfNeverOlder();
-        delete(cells.ofAll(keys));
+        delete(keyspace.keysToDelete(keys));
     }
 
     /** As {@link #changed}, for all that is cached here. */
     public void changedAll() {
         warnIfNeverOlder();
-        delete(cells.names());
+        delete(keyspace.generationKeys());
     }
 
     private void warnIfNeverOlder() {
-        if (writer != null) {
-            warnings.once(
+        if (invalidator != null) {
+            warnings.warnOnce(
                     "changed() was called on the cache {}, which is never-older. That is right only"
                             + " after a change that was made outside the application. A transaction must call"
                             + " changing(connection, keys) before its commit, or old values may stay until they"
                             + " expire",
-                    cells);
+                    keyspace);
         }
     }
 
-    void delete(Collection<Cell> changed) {
-        if (!changed.isEmpty()) {
-            changes.increment();
-            deleteSurely(changed.stream().map(Cell::key).toArray(String[]::new));
-            dropNear(changed);
-            pause(RecentNames.remembered(changed));
+    void delete(Collection<RedisKey> redisKeys) {
+        if (!redisKeys.isEmpty()) {
+            changeCount.increment();
+            deleteWithRetries(redisKeys.stream().map(RedisKey::key).toArray(String[]::new));
+            evictNear(redisKeys);
+            // After a clear, other processes may briefly use the deleted generation tokens from memory.
+            sleepUninterruptibly(RecentGenerations.writerWaitNanos(redisKeys));
         }
     }
 
-    void dropNear(Collection<Cell> changed) {
+    void evictNear(Collection<RedisKey> redisKeys) {
         if (near != null) {
-            near.forget(changed);
+            near.evict(redisKeys);
         }
     }
 
-    void awaitLease() {
-        pause(writer == null ? 0 : writer.leaseNanos());
+    /** Waits until the near caches of all processes have dropped the keys deleted so far. */
+    void awaitNearLease() {
+        sleepUninterruptibly(invalidator == null ? 0 : invalidator.leaseNanos());
     }
 
     /** Waits for the whole time, even if the thread is interrupted or woken. */
-    private void pause(long nanos) {
-        long until = clock.getAsLong() + nanos;
-        for (long left = nanos; left > 0; left = until - clock.getAsLong()) {
-            LockSupport.parkNanos(left);
+    private void sleepUninterruptibly(long nanos) {
+        long deadlineNanos = nanoClock.getAsLong() + nanos;
+        for (long remainingNanos = nanos; remainingNanos > 0; remainingNanos = deadlineNanos - nanoClock.getAsLong()) {
+            LockSupport.parkNanos(remainingNanos);
         }
     }
 
     /** Deleting twice is harmless, so a primary that dies meanwhile is no failure. */
-    private void deleteSurely(String[] keys) {
-        long until = clock.getAsLong() + REPEATED;
+    private void deleteWithRetries(String[] keys) {
+        long deadlineNanos = nanoClock.getAsLong() + DELETE_RETRY_NANOS;
         while (true) {
             try {
                 redis.sync().del(keys);
                 return;
             } catch (OutcomeUnknownException e) {
-                if (clock.getAsLong() - until > 0) {
+                if (nanoClock.getAsLong() - deadlineNanos > 0) {
                     throw e;
                 }
             }
@@ -295,53 +299,53 @@ public final class ReadThrough<K, V> {
         return new ReadThroughStats(
                 nearHits + reads.hits.sum(),
                 nearHits,
-                loads.count.sum(),
-                refreshes.count.sum(),
+                loads.loadCount.sum(),
+                refreshes.refreshCount.sum(),
                 reads.unfilled.sum(),
                 reads.waits.sum(),
-                changes.sum());
+                changeCount.sum());
     }
 
     /** Empty unless the cache {@linkplain CacheSpec#follow follows} the database's log. It asks no server. */
     public Optional<FollowStatus> followStatus() {
-        return Optional.ofNullable(reads.followed()).map(FollowedCache::status);
+        return Optional.ofNullable(reads.followedCache()).map(FollowedCache::status);
     }
 
     /** How many loads a replica or a former primary has answered. Their callers may have got old values. */
     public long replicaAnswers() {
-        return loads.replicas.count.sum();
+        return loads.replicaPolicy.replicaLoadCount.sum();
     }
 
     /** For a caller that loads by itself, and has to use such an answer: counts it, and logs a warning the first time. */
     public void answeredByReplica() {
-        loads.replicas.returned();
+        loads.replicaPolicy.onUncachedReplicaLoad();
     }
 
     ReadThrough<K, V> root() {
         return root;
     }
 
-    Cells cells() {
-        return cells;
+    Keyspace keyspace() {
+        return keyspace;
     }
 
     /** Null if the cache is soon-equal. */
     @Nullable
-    Writer writer() {
-        return writer;
+    Invalidator invalidator() {
+        return invalidator;
     }
 
     void countChange() {
-        changes.increment();
+        changeCount.increment();
     }
 
     String name() {
-        return cells.toString();
+        return keyspace.toString();
     }
 
     @Override
     public String toString() {
-        Agreement agreement = writer == null ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER;
-        return "ReadThrough[" + cells + ", " + agreement.id() + "]";
+        Agreement agreement = invalidator == null ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER;
+        return "ReadThrough[" + keyspace + ", " + agreement.id() + "]";
     }
 }

@@ -56,17 +56,17 @@ public final class ReadThroughMeters implements MeterBinder {
     private final String cache;
     private final Supplier<ReadThroughStats> stats;
     private final LongSupplier replicaAnswers;
-    private final Supplier<Optional<FollowStatus>> follow;
+    private final Supplier<Optional<FollowStatus>> followStatus;
 
     ReadThroughMeters(
             String cache,
             Supplier<ReadThroughStats> stats,
             LongSupplier replicaAnswers,
-            Supplier<Optional<FollowStatus>> follow) {
+            Supplier<Optional<FollowStatus>> followStatus) {
         this.cache = cache;
         this.stats = stats;
         this.replicaAnswers = replicaAnswers;
-        this.follow = follow;
+        this.followStatus = followStatus;
     }
 
     /** The meters of this cache. */
@@ -77,22 +77,24 @@ public final class ReadThroughMeters implements MeterBinder {
     @Override
     public void bindTo(MeterRegistry registry) {
         hits("near", ReadThroughStats::nearHits).register(registry);
-        hits("redis", now -> now.hits() - now.nearHits()).register(registry);
+        hits("redis", current -> current.hits() - current.nearHits()).register(registry);
         counter("loads", ReadThroughStats::loads).register(registry);
         counter("refreshes", ReadThroughStats::refreshes).register(registry);
         counter("unfilled", ReadThroughStats::unfilled).register(registry);
         counter("waits", ReadThroughStats::waits).register(registry);
         counter("changes", ReadThroughStats::changes).register(registry);
         counter("replica.answers", any -> replicaAnswers.getAsLong()).register(registry);
-        follow.get()
+        followStatus
+                .get()
                 .ifPresent(first -> bindFollowing(registry, first.emptyings().keySet()));
     }
 
     private void bindFollowing(MeterRegistry registry, Set<String> causes) {
-        gauge("follow.proof.age.seconds", now -> now.proofAge().toMillis() / 1e3)
+        gauge("follow.proof.age.seconds", current -> current.proofAge().toMillis() / 1e3)
                 .register(registry);
-        gauge("follow.bound.seconds", now -> now.bound().toMillis() / 1e3).register(registry);
-        gauge("follow.follower", now -> now.isFollower() ? 1 : 0).register(registry);
+        gauge("follow.bound.seconds", current -> current.bound().toMillis() / 1e3)
+                .register(registry);
+        gauge("follow.follower", current -> current.isFollower() ? 1 : 0).register(registry);
         counter("follow.deleted", any -> status().deletedKeys()).register(registry);
         for (String cause : causes) {
             counter("follow.emptied", any -> status().emptyings().getOrDefault(cause, 0L))
@@ -102,7 +104,7 @@ public final class ReadThroughMeters implements MeterBinder {
     }
 
     private FollowStatus status() {
-        return follow.get().orElseThrow();
+        return followStatus.get().orElseThrow();
     }
 
     private Gauge.Builder<?> gauge(String name, ToDoubleFunction<FollowStatus> value) {

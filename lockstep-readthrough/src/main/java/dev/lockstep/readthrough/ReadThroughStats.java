@@ -1,14 +1,13 @@
 package dev.lockstep.readthrough;
 
 /**
- * What became of the reads and writes of a {@link ReadThrough} since it was made. Each number is exact; together they are not an
- * atomic snapshot.
+ * The counters of a {@link ReadThrough} since its creation. Each is exact; together they are not an atomic snapshot.
  *
- * @param hits reads that were answered from Redis, or from the near cache
- * @param nearHits those of them that the near cache answered
- * @param loads how many keys the database was asked for
- * @param refreshes those of them that were reloaded before they expired, while readers got the present value
- * @param unfilled reads whose value was loaded and not put into Redis: a writer was under way, or Redis away
+ * @param hits reads served from Redis or from the near cache
+ * @param nearHits hits served from the near cache
+ * @param loads keys loaded from the database
+ * @param refreshes loads that replaced a value before it expired, while readers got the current one
+ * @param unfilled reads whose value was loaded but not cached, because a writer was active or Redis unreachable
  * @param waits reads that waited for another thread or process to load the same value
  * @param changes transactions whose changes were reported
  */

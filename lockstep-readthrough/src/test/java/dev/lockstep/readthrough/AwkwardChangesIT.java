@@ -275,7 +275,7 @@ class AwkwardChangesIT {
             fill(cache, "2");
 
             FollowingPod.run(database, change.sql);
-            String after = Sql.text(connection, change.query.formatted(change.key));
+            String after = Sql.queryString(connection, change.query.formatted(change.key));
             assertThat(after).isNotEqualTo(before);
             awaitValue(cache, change.key, after);
             if (change.emptiedBy == null) {

@@ -13,16 +13,16 @@ class CacheSpecTest {
     @Test
     void refusesWhatDoesNotFitTogether() {
         CacheSpec<String> always = SPEC.refreshAhead(Duration.ofMinutes(54));
-        assertThatThrownBy(always::mustFit)
+        assertThatThrownBy(always::validate)
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContainingAll("refreshAhead is PT54M", "expiry PT1H");
-        assertThatCode(always.expiry(Duration.ofHours(2))::mustFit).doesNotThrowAnyException();
+        assertThatCode(always.expiry(Duration.ofHours(2))::validate).doesNotThrowAnyException();
 
         CacheSpec<String> slow = SPEC.near(100, Duration.ofMillis(51));
-        assertThatThrownBy(slow::mustFit)
+        assertThatThrownBy(slow::validate)
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContainingAll("PT0.051S", "PT0.05S", "soon-equal");
-        assertThatCode(slow.agreement(Agreement.SOON_EQUAL)::mustFit).doesNotThrowAnyException();
+        assertThatCode(slow.agreement(Agreement.SOON_EQUAL)::validate).doesNotThrowAnyException();
     }
 
     @Test

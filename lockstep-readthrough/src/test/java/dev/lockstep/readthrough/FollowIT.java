@@ -57,7 +57,7 @@ class FollowIT {
                 : "select count(*) from pg_replication_slots";
         await().atMost(FollowingPod.PATIENCE).untilAsserted(() -> {
             try (Connection connection = database.open()) {
-                assertThat(Sql.text(connection, query)).isEqualTo("" + count);
+                assertThat(Sql.queryString(connection, query)).isEqualTo("" + count);
             }
         });
     }

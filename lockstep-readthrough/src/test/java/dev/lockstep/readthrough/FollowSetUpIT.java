@@ -120,7 +120,7 @@ class FollowSetUpIT {
                     pod.following("mended", "t(id)", ROW);
                 } else { // the command line of this server outranks it
                     try (Connection connection = database.open()) {
-                        assertThat(Sql.text(
+                        assertThat(Sql.queryString(
                                         connection, "select setting from pg_file_settings where name = 'wal_level'"))
                                 .isEqualTo("logical");
                     }
@@ -303,7 +303,7 @@ class FollowSetUpIT {
             pod.caches.close();
             await().atMost(FollowingPod.PATIENCE)
                     .until(
-                            () -> Sql.is(
+                            () -> Sql.queryBoolean(
                                     backup,
                                     "not exists (select 1 from information_schema.processlist where command like 'Binlog Dump%')"));
         }
@@ -342,7 +342,7 @@ class FollowSetUpIT {
             FollowingPod.publish(database, "t");
             Callable<String> slots = () -> {
                 try (Connection connection = database.open()) {
-                    return Sql.text(connection, "select count(*) from pg_replication_slots");
+                    return Sql.queryString(connection, "select count(*) from pg_replication_slots");
                 }
             };
             DatabaseRoute route = pair.route();
@@ -371,7 +371,8 @@ class FollowSetUpIT {
         KeyStore trusted = KeyStore.getInstance("PKCS12");
         trusted.load(null, null);
         try (Connection connection = database.open();
-                InputStream ca = Files.newInputStream(Path.of(Sql.text(connection, "select @@datadir"), "ca.pem"))) {
+                InputStream ca =
+                        Files.newInputStream(Path.of(Sql.queryString(connection, "select @@datadir"), "ca.pem"))) {
             trusted.setCertificateEntry(
                     "ca", CertificateFactory.getInstance("X.509").generateCertificate(ca));
         }

@@ -46,8 +46,8 @@ class FollowerResourcesIT {
     private static void assertNoSessionState(SessionKeepingDriver pooler) {
         assertThat(pooler.sessions)
                 .isNotEmpty()
-                .allSatisfy(
-                        session -> assertThat(Sql.text(session, SESSION_STATE)).isEmpty());
+                .allSatisfy(session ->
+                        assertThat(Sql.queryString(session, SESSION_STATE)).isEmpty());
     }
 
     @Test
@@ -90,21 +90,21 @@ class FollowerResourcesIT {
             ReadThrough<String, String> cache = pod.cache("limited", ROW, TEXT.follow("t(id)", Duration.ofSeconds(3)));
             awaitStatus(cache, FollowStatus::isProven);
             open.setAutoCommit(false);
-            String pid = Sql.text(open, "insert into audit values (1) returning pg_backend_pid()");
+            String pid = Sql.queryString(open, "insert into audit values (1) returning pg_backend_pid()");
 
             for (int round = 0; round < 3; round++) { // the first slot streams; the others wait for the transaction
                 String slot = await().atMost(PATIENCE)
                         .until(
-                                () -> Sql.text(
+                                () -> Sql.queryString(
                                         admin,
                                         "select slot_name from pg_replication_slots where restart_lsn is not null"),
                                 name -> !name.isEmpty());
-                String start = Sql.text(admin, "select pg_current_wal_insert_lsn()");
-                while (Sql.is(admin, "pg_current_wal_lsn() - '" + start + "'::pg_lsn <= " + MAX_WAL_BYTES)) {
+                String start = Sql.queryString(admin, "select pg_current_wal_insert_lsn()");
+                while (Sql.queryBoolean(admin, "pg_current_wal_lsn() - '" + start + "'::pg_lsn <= " + MAX_WAL_BYTES)) {
                     database.run("insert into audit values (2)", "select pg_switch_wal()");
                 }
                 await().atMost(PATIENCE)
-                        .until(() -> Sql.is(
+                        .until(() -> Sql.queryBoolean(
                                 admin,
                                 "not exists (select from pg_replication_slots where slot_name = '" + slot + "')"));
                 // The lock timeout of a waiting slot would give another reason.

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.localdatabase.LocalDatabase;
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.jdbc.Sql;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -34,7 +34,7 @@ final class FollowingPod implements AutoCloseable {
 
     /** @param query has {@code %s} for the key */
     <K> ReadThrough<K, String> cache(String name, String query, CacheSpec<String> spec) throws SQLException {
-        return caches.cache(name, (database, key) -> Sql.text(database, query.formatted(key)), spec);
+        return caches.cache(name, (database, key) -> Sql.queryString(database, query.formatted(key)), spec);
     }
 
     /** Returns when a follower has proof. */
@@ -83,7 +83,7 @@ final class FollowingPod implements AutoCloseable {
     }
 
     static void publish(TestDatabase database, String tables) {
-        if (database.kind == Database.POSTGRESQL) {
+        if (database.kind == Dialect.POSTGRESQL) {
             database.run("create publication lockstep for table " + tables);
         }
     }

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.localdatabase.LocalDatabase;
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.jdbc.GateRow;
 import dev.lockstep.readthrough.internal.jdbc.GateTable;
-import dev.lockstep.readthrough.internal.jdbc.Locks;
+import dev.lockstep.readthrough.internal.jdbc.WriterLocks;
 import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
 import dev.lockstep.readthrough.internal.primary.PrimarySearch;
 import java.nio.file.Path;
@@ -31,18 +31,18 @@ class ForgettingIT {
     void theGateDoesNotCountAfterACrashAndIsNotReadFromAReplica() throws Exception {
         try (LocalDatabase server = TestDatabase.newServer()) {
             String url = server.url(server.isMysql() ? "mysql" : "postgres");
-            Database database = migrated(url);
+            Dialect database = migrated(url);
             GateTable gate = new GateTable(database);
             try (Connection own = DriverManager.getConnection(url)) {
-                gate.change(own, gate.read(own), "open 17");
+                gate.compareAndSet(own, gate.read(own), "open 17");
                 assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
             }
 
             TestDatabase.crashAndRestart(server);
             try (Connection own = DriverManager.getConnection(url)) {
                 GateRow seen = gate.read(own);
-                assertThat(seen.counts()).isFalse();
-                gate.change(own, seen, "open 18");
+                assertThat(seen.isValid()).isFalse();
+                gate.compareAndSet(own, seen, "open 18");
                 assertThat(gate.read(own)).isEqualTo(new GateRow(seen.version() + 1, "open 18", true));
             }
 
@@ -58,27 +58,27 @@ class ForgettingIT {
     }
 
     /** A replica would call every lock free, and show an older gate. */
-    private static void refuses(Connection replica, Database database, GateTable gate) throws SQLException {
-        Locks locks = new Locks(database, "");
+    private static void refuses(Connection replica, Dialect database, GateTable gate) throws SQLException {
+        WriterLocks locks = new WriterLocks(database, "");
         BitSet some = new BitSet();
         some.set(7);
         assertThatThrownBy(() -> gate.read(replica))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll("only reads", "Expected one to the server that accepts the writes");
-        assertThatThrownBy(() -> locks.free(replica, some))
+        assertThatThrownBy(() -> locks.findFree(replica, some))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContaining("only reads");
         assertThat(check().mayKeep(replica, false)).isFalse();
         replica.setAutoCommit(false);
         assertThat(check().mayKeep(replica, true)).isFalse();
-        assertThatThrownBy(() -> locks.hold(replica, some))
+        assertThatThrownBy(() -> locks.acquire(replica, some))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContaining("only reads");
     }
 
-    private static Database migrated(String url) throws SQLException {
+    private static Dialect migrated(String url) throws SQLException {
         try (Connection connection = DriverManager.getConnection(url)) {
-            Database database = Database.of(connection);
+            Dialect database = Dialect.of(connection);
             TestDatabase.runAt(
                     url, TestDatabase.statements(database.migration()).toArray(String[]::new));
             return database;
@@ -94,7 +94,7 @@ class ForgettingIT {
             TestDatabase.runAt(primary.url(""), "create database shop");
             GateTable gate = new GateTable(migrated(primary.url("shop")));
             try (Connection own = DriverManager.getConnection(primary.url("shop"))) {
-                gate.change(own, gate.read(own), "open 17");
+                gate.compareAndSet(own, gate.read(own), "open 17");
                 assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
             }
             await().atMost(Duration.ofSeconds(60))
@@ -104,7 +104,7 @@ class ForgettingIT {
             try (Connection own = DriverManager.getConnection(replica.url("shop"))) {
                 GateRow seen = gate.read(own);
                 assertThat(seen).isEqualTo(new GateRow(1, "open 17", false));
-                gate.change(own, seen, "open 18");
+                gate.compareAndSet(own, seen, "open 18");
                 assertThat(gate.read(own)).isEqualTo(new GateRow(2, "open 18", true));
             }
         }
@@ -121,11 +121,11 @@ class ForgettingIT {
     @Test
     void theGateOfH2DoesNotCountAfterItsEnd(@TempDir Path folder) throws Exception {
         String url = "jdbc:h2:file:" + folder.resolve("data");
-        GateTable gate = new GateTable(Database.H2);
+        GateTable gate = new GateTable(Dialect.H2);
         try (Connection own = DriverManager.getConnection(url)) {
             TestDatabase.runAt(
-                    url, TestDatabase.statements(Database.H2.migration()).toArray(String[]::new));
-            gate.change(own, gate.read(own), "open 17");
+                    url, TestDatabase.statements(Dialect.H2.migration()).toArray(String[]::new));
+            gate.compareAndSet(own, gate.read(own), "open 17");
             assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
             own.createStatement().execute("shutdown");
         }

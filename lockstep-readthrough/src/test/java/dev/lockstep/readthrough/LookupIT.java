@@ -10,7 +10,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
@@ -194,7 +194,7 @@ class LookupIT {
                 connection.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
                 connection.setAutoCommit(false);
                 price(connection, 1);
-                boolean tells = database.kind == Database.POSTGRESQL; // whether a transaction has written
+                boolean tells = database.kind == Dialect.POSTGRESQL; // whether a transaction has written
                 assertThat(shop.mayKeepWhatWasReadBy(connection, true)).isEqualTo(tells);
                 setPrice(connection, 1, 11);
                 assertThat(shop.mayKeepWhatWasReadBy(connection, true)).isFalse();

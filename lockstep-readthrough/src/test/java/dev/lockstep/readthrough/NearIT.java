@@ -7,7 +7,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.readthrough.internal.redis.Cell;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
@@ -88,7 +88,7 @@ class NearIT {
                 goesOn(shop);
                 NeverOlderIT.move(redis, round);
             }
-            NeverOlderIT.failOver(redis, redis.primary(Cell.of("item:0").slot()));
+            NeverOlderIT.failOver(redis, redis.primary(RedisKey.of("item:0").slot()));
             goesOn(shop);
             System.out.println(shop.figures());
             shop.closeAndCheck();

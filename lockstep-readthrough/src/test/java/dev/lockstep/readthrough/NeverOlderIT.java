@@ -5,8 +5,8 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.readthrough.internal.redis.Cell;
-import dev.lockstep.readthrough.internal.redis.Cells;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -57,11 +57,12 @@ class NeverOlderIT {
 
     /** Moves to the next shard what one shard has of the rows and of the names of their cache. */
     static void move(LocalDeployment redis, int round) throws InterruptedException {
-        Cells cells = new Cells("item");
+        Keyspace cells = new Keyspace("item");
         LocalServer from = redis.primaries().get(round % 3);
         LocalServer to = redis.primaries().get((round + 1) % 3);
-        List<Integer> slots = Stream.concat(IntStream.range(0, Shop.ROWS).mapToObj(cells::of), cells.names().stream())
-                .map(Cell::slot)
+        List<Integer> slots = Stream.concat(
+                        IntStream.range(0, Shop.ROWS).mapToObj(cells::valueKeyOf), cells.generationKeys().stream())
+                .map(RedisKey::slot)
                 .distinct()
                 .filter(slot -> redis.primary(slot).equals(from))
                 .toList();
@@ -79,7 +80,7 @@ class NeverOlderIT {
                     move(redis, round);
                     TimeUnit.MILLISECONDS.sleep(500);
                 }
-                failOver(redis, redis.primary(Cell.of("item:0").slot()));
+                failOver(redis, redis.primary(RedisKey.of("item:0").slot()));
             }
             checkEnoughReads(shop);
         }

@@ -85,8 +85,8 @@ class StoredEntriesIT {
             connection.setAutoCommit(true);
             gate.read(connection);
         }
-        database.run(
-                "update lockstep_gate set state = regexp_replace(state, '(?<=near9999:)\\w+', '" + gate.mark() + "')");
+        database.run("update lockstep_gate set state = regexp_replace(state, '(?<=near9999:)\\w+', '" + gate.serverTag()
+                + "')");
     }
 
     private static void restore(String release, TestDatabase database, Lockstep redis) throws IOException {

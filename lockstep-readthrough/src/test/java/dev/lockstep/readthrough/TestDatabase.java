@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 import com.zaxxer.hikari.HikariConfig;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.localdatabase.LocalDatabase;
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.jdbc.Sql;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -28,13 +28,13 @@ public final class TestDatabase {
     private static final AtomicInteger NUMBER = new AtomicInteger();
     private static LocalDatabase server;
 
-    public final Database kind;
+    public final Dialect kind;
     final String url;
 
     TestDatabase(String url) {
         this.url = url;
         try (Connection connection = open()) {
-            kind = Database.of(connection);
+            kind = Dialect.of(connection);
         } catch (SQLException e) {
             throw new IllegalStateException(url, e);
         }
@@ -68,8 +68,8 @@ public final class TestDatabase {
     static void crashAndRestart(LocalDatabase server) throws SQLException {
         if (server.isMysql()) {
             try (Connection own = DriverManager.getConnection(server.url("mysql"))) {
-                String start = Database.of(own).start();
-                await().until(() -> Sql.is(own, "unix_timestamp() > (" + start + ")"));
+                String start = Dialect.of(own).startTimeQuery();
+                await().until(() -> Sql.queryBoolean(own, "unix_timestamp() > (" + start + ")"));
             }
         }
         server.crash();
@@ -114,7 +114,7 @@ public final class TestDatabase {
 
     /** The same database as another user sees it. */
     public Connection openAs(String user) throws SQLException {
-        return kind == Database.H2
+        return kind == Dialect.H2
                 ? DriverManager.getConnection(url.replaceFirst(";.*", ""), user, "") // the rest is for its owner
                 : DriverManager.getConnection(url.replaceFirst("user=\\w+", "user=" + user));
     }

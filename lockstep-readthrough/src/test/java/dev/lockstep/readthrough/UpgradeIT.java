@@ -78,17 +78,17 @@ class UpgradeIT {
         var prices = pod.prices(database, "prices");
         Pod.awaitHit(prices, 2, 20);
         Connection writer = pod.transaction(database);
-        assertThat(Sql.is(writer, "exists (select 1 from lockstep_alive where server = @@server_id)"))
+        assertThat(Sql.queryBoolean(writer, "exists (select 1 from lockstep_alive where server = @@server_id)"))
                 .as("a row by which the first release would go on unnoticed")
                 .isFalse();
         writer.rollback();
-        String version = Sql.text(pod.add(database.open()), "select version from lockstep_gate");
+        String version = Sql.queryString(pod.add(database.open()), "select version from lockstep_gate");
 
         database.run("drop table lockstep_alive");
 
         Pod.commit(writer, prices, 1, 11);
         Pod.awaitHit(prices, 1, 11);
-        assertThat(Sql.text(pod.add(database.open()), "select version from lockstep_gate"))
+        assertThat(Sql.queryString(pod.add(database.open()), "select version from lockstep_gate"))
                 .as("the cache was not emptied")
                 .isEqualTo(version);
 

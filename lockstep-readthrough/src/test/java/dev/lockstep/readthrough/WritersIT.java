@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.ResultSet;
@@ -55,7 +55,7 @@ class WritersIT {
         try {
             await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> Pod.commit(writer, prices, 1, 11));
             assertThat(prices.get(1)).isEqualTo(11);
-            if (database.kind == Database.POSTGRESQL) {
+            if (database.kind == Dialect.POSTGRESQL) {
                 String role = "guest" + isolation;
                 database.run("create role " + role);
                 writer.createStatement().execute("set local role " + role);
@@ -84,7 +84,7 @@ class WritersIT {
                     IntStream.rangeClosed(last - keysOfACall + 1, last).boxed().toList());
         }
 
-        if (database.kind == Database.POSTGRESQL) {
+        if (database.kind == Dialect.POSTGRESQL) {
             ResultSet locks = job.createStatement()
                     .executeQuery(
                             "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()");
@@ -158,7 +158,7 @@ class WritersIT {
                 .filteredOn(line -> line.startsWith("changed() was called on the cache mistaken"))
                 .hasSize(1);
 
-        if (database.kind == Database.POSTGRESQL) {
+        if (database.kind == Dialect.POSTGRESQL) {
             prices.changing(transaction, 1);
             assertThat(pod.log.lines())
                     .anyMatch(line -> line.contains("mistaken was called in a transaction that has written nothing"));
@@ -167,7 +167,7 @@ class WritersIT {
 
     @Test
     void aConnectionToAnotherDatabaseIsRefused() throws Exception {
-        assumeThat(database.kind).as("has locks for each database").isEqualTo(Database.POSTGRESQL);
+        assumeThat(database.kind).as("has locks for each database").isEqualTo(Dialect.POSTGRESQL);
         var prices = pod.prices(database, "prices");
         Connection wrong = pod.transaction(TestDatabase.onServer());
 
@@ -178,7 +178,7 @@ class WritersIT {
 
     @Test
     void aWriterNeedsNoRightOnTheGate() throws Exception {
-        assumeThat(database.kind).as("has locks without a table").isEqualTo(Database.POSTGRESQL);
+        assumeThat(database.kind).as("has locks without a table").isEqualTo(Dialect.POSTGRESQL);
         database.run("create role clerk login", "grant select, update on product to clerk");
         var prices = pod.prices(database, "prices");
         Connection clerk = pod.add(database.openAs("clerk"));

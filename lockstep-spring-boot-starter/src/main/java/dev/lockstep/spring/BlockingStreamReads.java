@@ -25,12 +25,12 @@ final class BlockingStreamReads {
 
     private BlockingStreamReads() {}
 
-    static RedisStreamCommands of(RedisStreamCommands commands) {
+    static RedisStreamCommands wrap(RedisStreamCommands commands) {
         return InterfaceProxy.of(RedisStreamCommands.class, (method, arguments) -> {
             try {
-                return InterfaceProxy.pass(commands, method, arguments);
+                return InterfaceProxy.invokeOn(commands, method, arguments);
             } catch (DataAccessException e) {
-                if (!waits(arguments) || !waitedInVain(e.getCause())) {
+                if (!isBlockingRead(arguments) || !isOutage(e.getCause())) {
                     throw e;
                 }
                 return List.of();
@@ -38,20 +38,20 @@ final class BlockingStreamReads {
         });
     }
 
-    private static boolean waits(@Nullable Object @Nullable [] arguments) {
+    private static boolean isBlockingRead(@Nullable Object @Nullable [] arguments) {
         return arguments != null
                 && Arrays.stream(arguments)
                         .anyMatch(argument -> argument instanceof StreamReadOptions options && options.isBlocking());
     }
 
-    /** Whether a blocking read has failed only because the servers were away. */
-    static boolean waitedInVain(@Nullable Throwable cause) {
-        boolean away = cause instanceof NoPrimaryException
+    /** Whether a blocking read failed only because the servers were unavailable. */
+    static boolean isOutage(@Nullable Throwable cause) {
+        boolean outage = cause instanceof NoPrimaryException
                 || cause instanceof OutcomeUnknownException
                 || cause instanceof RedisCommandTimeoutException;
-        if (away) {
+        if (outage) {
             log.debug("A read of a stream waited in vain", cause);
         }
-        return away;
+        return outage;
     }
 }

@@ -19,7 +19,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import org.springframework.util.StringUtils;
 import org.springframework.util.function.SingletonSupplier;
 
-/** What is in effect, for the log at the start and for health: connection factories, caches, and ignored properties. */
+/** Reports the effective configuration in the startup log and in health details: connection factories, caches, and ignored properties. */
 final class ConfigurationReport implements ApplicationListener<ContextRefreshedEvent> {
 
     private static final Logger log = LoggerFactory.getLogger(ConfigurationReport.class);
@@ -37,13 +37,13 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
 
     private final ConfigurableApplicationContext context;
     private final ConfigurableListableBeanFactory beans;
-    private final Supplier<Map<String, String>> unbound;
+    private final Supplier<Map<String, String>> unboundProperties;
 
-    ConfigurationReport(ConfigurableApplicationContext context, UnreadProperties unread) {
+    ConfigurationReport(ConfigurableApplicationContext context, UnboundProperties unread) {
         this.context = context;
         this.beans = context.getBeanFactory();
         // Too slow for each health check.
-        this.unbound = SingletonSupplier.of(unread::report);
+        this.unboundProperties = SingletonSupplier.of(unread::report);
     }
 
     @Override
@@ -69,7 +69,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
 
     private Report report() {
         Map<String, String> caches = new TreeMap<>();
-        Map<String, String> ignored = new TreeMap<>(unbound.get());
+        Map<String, String> ignored = new TreeMap<>(unboundProperties.get());
         beans.getBeanProvider(EffectiveSettings.class).orderedStream().forEach(settings -> {
             settings.caches().forEach((name, text) -> caches.merge(name, text, ConfigurationReport::join));
             ignored.putAll(settings.ineffectiveProperties());
@@ -96,7 +96,7 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
             ignored.putAll(
                     factories.isEmpty()
                             ? IgnoredSettings.withoutFactory(context.getEnvironment())
-                            : IgnoredSettings.with(
+                            : IgnoredSettings.withFactories(
                                     factories,
                                     context.getEnvironment(),
                                     beans.getBean(LockstepProperties.class),
@@ -124,13 +124,13 @@ final class ConfigurationReport implements ApplicationListener<ContextRefreshedE
             return new FactoryStatus("not created yet", false);
         }
         if (RedissonConfiguration.isReplaced(type, beans)) {
-            List<String> users = Stream.of(beans.getDependentBeans(name))
-                    .filter(user -> !user.equals(RedissonConfiguration.BEAN)
-                            && !List.of(beans.getDependenciesForBean(user)).contains(RedissonConfiguration.BEAN))
+            List<String> dependents = Stream.of(beans.getDependentBeans(name))
+                    .filter(dependent -> !dependent.equals(RedissonConfiguration.BEAN)
+                            && !List.of(beans.getDependenciesForBean(dependent)).contains(RedissonConfiguration.BEAN))
                     .toList();
-            return users.isEmpty()
+            return dependents.isEmpty()
                     ? new FactoryStatus("replaced by " + RedissonConfiguration.BEAN, false)
-                    : FactoryStatus.bypassing("It is still injected into " + String.join(", ", users)
+                    : FactoryStatus.bypassing("It is still injected into " + String.join(", ", dependents)
                             + ". Inject RedisConnectionFactory by type there");
         }
         if (RedissonConfiguration.isApplicable(beans)

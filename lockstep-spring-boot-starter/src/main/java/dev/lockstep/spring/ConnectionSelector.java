@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.data.redis.RedisSystemException;
 
 /**
- * Chooses the connection for each call of one {@link LockstepConnection}: the one that all share, one for calls that wait in
- * the server, one for a pipeline, or one of its own from WATCH or MULTI to EXEC.
+ * Routes each command of one Spring Data connection to a Lockstep connection: the shared one, one for blocking commands, one for a
+ * pipeline, or an exclusive one from WATCH or MULTI until EXEC. Spring Data sees only two proxies, which delegate to the current choice.
  */
 final class ConnectionSelector {
     /* Spring Data decides between two connections by itself, a shared and a dedicated one, and takes the shared one for reads
@@ -24,70 +24,77 @@ final class ConnectionSelector {
 
     private static final Set<String> COMMAND_METHODS = Set.of("async", "sync", "reactive", "dispatch");
 
-    private final Connections connections;
+    private final ViewConnections connections;
     private final boolean mustShare;
-    private final TransactionLimit limit;
-    private final BooleanSupplier sharded;
+    private final TransactionLimit transactionLimit;
+    private final BooleanSupplier isCluster;
     private final AtomicBoolean holdsPermit = new AtomicBoolean();
-    private final StatefulRedisConnection<byte[], byte[]> shared = facing(false);
-    private final StatefulRedisConnection<byte[], byte[]> dedicated = facing(true);
-    private @Nullable Exclusive<byte[], byte[]> own;
-    private boolean transaction;
-    private boolean selected;
+    private final StatefulRedisConnection<byte[], byte[]> sharedProxy = newRoutingProxy(false);
+    private final StatefulRedisConnection<byte[], byte[]> dedicatedProxy = newRoutingProxy(true);
+    private @Nullable Exclusive<byte[], byte[]> exclusive;
+    private boolean inTransaction;
+    private boolean databaseSelected;
 
-    /** Whether the pipeline has calls on the shared or on its own connection, which a call on the other must not overtake. */
+    /** Whether the pipeline has calls on the shared (or the exclusive) connection, which a call on the other must not overtake. */
     private boolean sharedHasCalls;
 
-    private boolean ownHasCalls;
+    private boolean exclusiveHasCalls;
     private boolean nativeApiExposed;
 
-    /** Whether the pipeline keeps switching between transactions and other calls. Since each switch costs a round trip, it then stays on its own connection. */
-    private boolean alternates;
+    /**
+     * Set when a pipeline alternates between transactions and other calls. Each switch costs a round trip, so it then stays on the
+     * exclusive connection.
+     */
+    private boolean pinnedToExclusive;
 
-    private @Nullable Thread owner;
+    private @Nullable Thread exclusiveOwner;
     private volatile boolean closed;
-    private volatile @Nullable StatefulRedisConnection<byte[], byte[]> waiting;
+    private volatile @Nullable StatefulRedisConnection<byte[], byte[]> blockingConnection;
     private @Nullable StatefulRedisConnection<byte[], byte[]> pipeline;
 
     /** @param mustShare the factory's shareNativeConnection, with which Spring Data refuses SELECT */
-    ConnectionSelector(Connections connections, boolean mustShare, TransactionLimit limit, BooleanSupplier sharded) {
-        this.limit = limit;
-        this.sharded = sharded;
+    ConnectionSelector(
+            ViewConnections connections,
+            boolean mustShare,
+            TransactionLimit transactionLimit,
+            BooleanSupplier isCluster) {
+        this.transactionLimit = transactionLimit;
+        this.isCluster = isCluster;
         this.mustShare = mustShare;
         this.connections = connections;
     }
 
     StatefulRedisConnection<byte[], byte[]> shared() {
-        return shared;
+        return sharedProxy;
     }
 
     StatefulRedisConnection<byte[], byte[]> dedicated() {
-        return dedicated;
+        return dedicatedProxy;
     }
 
     void openPipeline() {
         if (pipeline == null) {
-            pipeline = connections.pipeline();
+            pipeline = connections.openPipeline();
         }
     }
 
     void closePipeline() {
         pipeline = null;
         sharedHasCalls = false;
-        alternates = false;
-        if (!usesOwn()) {
-            closeOwn();
+        pinnedToExclusive = false;
+        if (!needsExclusive()) {
+            releaseExclusive();
         }
     }
 
-    /** The application holds the native commands, and may call them unseen. */
-    void markExposed() {
+    /** Records that the application holds the native commands, whose calls bypass this class. */
+    void markNativeApiExposed() {
         nativeApiExposed = true;
     }
 
     /** Spring Data stops waiting for a pipeline at its first failure, and closing the connection would abort later transactions. */
-    void pipelineFailed() {
-        if (!usesOwn()) {
+    void onPipelineFailed() {
+        if (!needsExclusive()) {
             awaitTransactions();
         }
     }
@@ -96,42 +103,42 @@ final class ConnectionSelector {
         return !mustShare;
     }
 
-    /** From here on all calls take a connection of their own, until this one is closed. */
+    /** All later calls use the exclusive connection, until this selector is closed. */
     void select(int database) {
-        own(null).sync().select(database);
-        selected = true;
+        acquireExclusive(null).sync().select(database);
+        databaseSelected = true;
     }
 
     /**
-     * From here on all calls take a connection of their own.
+     * Switches to the exclusive connection.
      *
-     * @param key as in {@link Connections#exclusive}
+     * @param key one of the transaction's keys, which selects the shard; null if none is known yet
      */
     void beginTransaction(byte @Nullable [] key) {
-        own(key);
-        transaction = true;
+        acquireExclusive(key);
+        inTransaction = true;
     }
 
-    private Exclusive<byte[], byte[]> own(byte @Nullable [] key) {
-        if (pipeline != null && !usesOwn() && (sharedHasCalls || nativeApiExposed)) {
+    private Exclusive<byte[], byte[]> acquireExclusive(byte @Nullable [] key) {
+        if (pipeline != null && !needsExclusive() && (sharedHasCalls || nativeApiExposed)) {
             awaitEarlierCalls(pipeline, key);
-            alternates = own != null && !nativeApiExposed && !sharded.getAsBoolean();
-            sharedHasCalls = key != null && sharded.getAsBoolean(); // other shards may still have some
+            pinnedToExclusive = exclusive != null && !nativeApiExposed && !isCluster.getAsBoolean();
+            sharedHasCalls = key != null && isCluster.getAsBoolean(); // other shards may still have some
         }
-        if (own != null && !usesOwn() && !own.connection().isOpen()) {
-            closeOwn();
+        if (exclusive != null && !needsExclusive() && !exclusive.connection().isOpen()) {
+            releaseExclusive();
         }
-        if (own == null) {
-            holdsPermit.set(limit.acquire());
+        if (exclusive == null) {
+            holdsPermit.set(transactionLimit.acquire());
             try {
-                own = connections.exclusive(key);
+                exclusive = connections.openExclusive(key);
             } catch (RuntimeException e) {
-                closeOwn();
+                releaseExclusive();
                 throw e;
             }
-            owner = Thread.currentThread();
+            exclusiveOwner = Thread.currentThread();
         }
-        return own;
+        return exclusive;
     }
 
     /** Waits as any other call does until the key's slot is served, and so counts against the limit of waiting threads. */
@@ -148,20 +155,20 @@ final class ConnectionSelector {
                 connection.sync().touch(key);
             }
         } catch (RedisCommandExecutionException refused) {
-            // An error is an answer, too.
+            // An error reply also shows that the earlier calls have run.
         }
     }
 
     /** A pipeline keeps the connection: for its next transaction, and for answers that wait for replicas. */
     void endTransaction() {
-        transaction = false;
-        if (own == null || selected) {
+        inTransaction = false;
+        if (exclusive == null || databaseSelected) {
             return;
         }
         if (pipeline == null) {
-            closeOwn();
+            releaseExclusive();
         } else {
-            ownHasCalls = true;
+            exclusiveHasCalls = true;
             if (nativeApiExposed) {
                 beforeSharedCall();
             }
@@ -175,90 +182,94 @@ final class ConnectionSelector {
 
     /** Waits for the transactions that the pipeline has ended, and discards one that is still open. */
     void awaitTransactions() {
-        if (!ownHasCalls || own == null) {
+        if (!exclusiveHasCalls || exclusive == null) {
             return;
         }
-        ownHasCalls = false;
+        exclusiveHasCalls = false;
         try {
-            if (own.connection().isMulti()) {
-                own.sync().discard();
+            if (exclusive.connection().isMulti()) {
+                exclusive.sync().discard();
             } else {
-                awaitEarlierCalls(own.connection(), null);
+                awaitEarlierCalls(exclusive.connection(), null);
             }
         } catch (RedisException lost) {
-            closeOwn(); // each call reports its outcome when the pipeline is closed
+            releaseExclusive(); // each call reports its outcome when the pipeline is closed
         }
     }
 
     private boolean isPipelinePinned() {
-        return alternates
+        return pinnedToExclusive
                 && !nativeApiExposed
-                && own != null
-                && own.connection().isOpen();
+                && exclusive != null
+                && exclusive.connection().isOpen();
     }
 
-    private boolean usesOwn() {
-        return transaction || selected;
+    private boolean needsExclusive() {
+        return inTransaction || databaseSelected;
     }
 
     boolean isInTransaction() {
-        return transaction;
+        return inTransaction;
     }
 
-    /** Another thread may call this, to stop a call that waits in the server. */
+    /** Another thread may call this, to abort a blocking command. */
     synchronized void close() {
-        if (!closed && waiting != null) {
-            waiting.close();
+        if (!closed && blockingConnection != null) {
+            blockingConnection.close();
         }
         closed = true;
-        closeOwn();
+        releaseExclusive();
     }
 
-    private void closeOwn() {
-        Exclusive<byte[], byte[]> used = own;
-        own = null;
-        ownHasCalls = false;
-        boolean permit = holdsPermit.getAndSet(false);
+    private void releaseExclusive() {
+        Exclusive<byte[], byte[]> toClose = exclusive;
+        exclusive = null;
+        exclusiveHasCalls = false;
+        boolean heldPermit = holdsPermit.getAndSet(false);
         Runnable release = () -> {
-            if (used != null) {
-                used.close();
+            if (toClose != null) {
+                toClose.close();
             }
-            if (permit) {
-                limit.release();
+            if (heldPermit) {
+                transactionLimit.release();
             }
         };
-        // An abandoned MULTI would cost the connection. But after a DISCARD, the call of another thread would run by
-        // itself.
-        if (used != null
-                && used.connection().isMulti()
-                && Thread.currentThread().equals(owner)
+        // DISCARD keeps the connection reusable. It is safe only if no other thread can still send a command, which
+        // would then run outside the transaction.
+        if (toClose != null
+                && toClose.connection().isMulti()
+                && Thread.currentThread().equals(exclusiveOwner)
                 && !nativeApiExposed) {
-            used.async().discard().whenComplete((reply, failure) -> release.run());
+            toClose.async().discard().whenComplete((reply, failure) -> release.run());
         } else {
             release.run();
         }
     }
 
     @SuppressWarnings("unchecked")
-    private StatefulRedisConnection<byte[], byte[]> facing(boolean mayWait) {
+    private StatefulRedisConnection<byte[], byte[]> newRoutingProxy(boolean mayBlock) {
         return (StatefulRedisConnection<byte[], byte[]>) Proxy.newProxyInstance(
                 ConnectionSelector.class.getClassLoader(),
                 new Class<?>[] {StatefulRedisConnection.class},
-                (proxy, method, arguments) -> call(proxy, method, arguments, mayWait));
+                (proxy, method, arguments) -> route(proxy, method, arguments, mayBlock));
     }
 
-    private @Nullable Object call(Object proxy, Method method, Object @Nullable [] arguments, boolean mayWait)
+    private @Nullable Object route(Object proxy, Method method, Object @Nullable [] arguments, boolean mayBlock)
             throws Throwable {
-        Exclusive<byte[], byte[]> mine = usesOwn() || isPipelinePinned() ? own : null;
-        if (mine == null && COMMAND_METHODS.contains(method.getName())) {
+        Exclusive<byte[], byte[]> target = needsExclusive() || isPipelinePinned() ? exclusive : null;
+        if (target == null && COMMAND_METHODS.contains(method.getName())) {
             beforeSharedCall();
         }
         switch (method.getName()) {
             case "async" -> {
-                return mine != null ? mine.async() : chosen(mayWait).async();
+                return target != null
+                        ? target.async()
+                        : nonExclusiveConnection(mayBlock).async();
             }
             case "sync" -> {
-                return mine != null ? mine.sync() : chosen(mayWait).sync();
+                return target != null
+                        ? target.sync()
+                        : nonExclusiveConnection(mayBlock).sync();
             }
             case "close", "closeAsync" -> {
                 close();
@@ -271,24 +282,24 @@ final class ConnectionSelector {
                 return System.identityHashCode(proxy);
             }
             default -> {
-                return InterfaceProxy.pass(chosen(mayWait), method, arguments);
+                return InterfaceProxy.invokeOn(nonExclusiveConnection(mayBlock), method, arguments);
             }
         }
     }
 
-    private StatefulRedisConnection<byte[], byte[]> chosen(boolean mayWait) {
+    private StatefulRedisConnection<byte[], byte[]> nonExclusiveConnection(boolean mayBlock) {
         if (closed && !mustShare) { // as Spring Data; a call after SELECT would reach another database
             throw new RedisSystemException("Connection is closed", null);
         }
         if (pipeline != null) {
             return pipeline;
         }
-        if (!mayWait) {
+        if (!mayBlock) {
             return connections.shared(ByteArrayCodec.INSTANCE);
         }
-        if (waiting == null) {
-            waiting = connections.ownPatient();
+        if (blockingConnection == null) {
+            blockingConnection = connections.openBlockingConnection();
         }
-        return waiting;
+        return blockingConnection;
     }
 }

@@ -22,95 +22,98 @@ final class DeferredSubscription extends AbstractSubscription {
 
     private static final Logger log = LoggerFactory.getLogger(DeferredSubscription.class);
 
-    private final PrimaryArrival arrival;
+    private final PrimaryAwaiter primaryAwaiter;
     private final Supplier<Subscription> opener;
 
-    private @Nullable Subscription begun;
+    private @Nullable Subscription delegate;
 
     /** @param opener opens the real subscription, without channels */
-    DeferredSubscription(MessageListener listener, PrimaryArrival arrival, Supplier<Subscription> opener) {
+    DeferredSubscription(MessageListener listener, PrimaryAwaiter primaryAwaiter, Supplier<Subscription> opener) {
         super(listener);
-        this.arrival = arrival;
+        this.primaryAwaiter = primaryAwaiter;
         this.opener = opener;
     }
 
-    void beginWhenPossible() {
-        arrival.whenThere().thenRun(this::begin);
+    void subscribeWhenAvailable() {
+        primaryAwaiter.whenAvailable().thenRun(this::subscribeNow);
     }
 
-    private synchronized void begin() {
+    private synchronized void subscribeNow() {
         if (!isAlive()) {
             return;
         }
         try {
-            Subscription made = opener.get();
-            begun = made;
+            Subscription opened = opener.get();
+            delegate = opened;
             Collection<byte[]> channels = getChannels();
             if (!channels.isEmpty()) {
-                made.subscribe(channels.toArray(byte[][]::new));
+                opened.subscribe(channels.toArray(byte[][]::new));
             }
             Collection<byte[]> patterns = getPatterns();
             if (!patterns.isEmpty()) {
-                made.pSubscribe(patterns.toArray(byte[][]::new));
+                opened.pSubscribe(patterns.toArray(byte[][]::new));
             }
         } catch (RedisCommandExecutionException refused) {
-            log.error("Messages of {} channels and patterns are not heard: the server refuses them", size(), refused);
-        } catch (RedisException gone) {
-            end();
-            beginWhenPossible();
+            log.error(
+                    "Messages of {} channels and patterns are not heard: the server refuses them",
+                    subscriptionCount(),
+                    refused);
+        } catch (RedisException unavailable) {
+            closeDelegate();
+            subscribeWhenAvailable();
         }
     }
 
-    private int size() {
+    private int subscriptionCount() {
         return getChannels().size() + getPatterns().size();
     }
 
-    private void end() {
-        Subscription ended = begun;
-        begun = null;
-        if (ended != null) {
-            ended.close();
+    private void closeDelegate() {
+        Subscription toClose = delegate;
+        delegate = null;
+        if (toClose != null) {
+            toClose.close();
         }
     }
 
     @Override
     protected synchronized void doSubscribe(byte[]... channels) {
-        if (begun != null) {
-            begun.subscribe(channels);
-        } else if (getListener() instanceof SubscriptionListener told) {
+        if (delegate != null) {
+            delegate.subscribe(channels);
+        } else if (getListener() instanceof SubscriptionListener subscriptionListener) {
             for (byte[] channel : channels) {
-                told.onChannelSubscribed(channel, size());
+                subscriptionListener.onChannelSubscribed(channel, subscriptionCount());
             }
         }
     }
 
     @Override
     protected synchronized void doPsubscribe(byte[]... patterns) {
-        if (begun != null) {
-            begun.pSubscribe(patterns);
-        } else if (getListener() instanceof SubscriptionListener told) {
+        if (delegate != null) {
+            delegate.pSubscribe(patterns);
+        } else if (getListener() instanceof SubscriptionListener subscriptionListener) {
             for (byte[] pattern : patterns) {
-                told.onPatternSubscribed(pattern, size());
+                subscriptionListener.onPatternSubscribed(pattern, subscriptionCount());
             }
         }
     }
 
     @Override
     protected synchronized void doUnsubscribe(boolean all, byte[]... channels) {
-        if (begun != null) {
-            begun.unsubscribe(channels);
+        if (delegate != null) {
+            delegate.unsubscribe(channels);
         }
     }
 
     @Override
     protected synchronized void doPUnsubscribe(boolean all, byte[]... patterns) {
-        if (begun != null) {
-            begun.pUnsubscribe(patterns);
+        if (delegate != null) {
+            delegate.pUnsubscribe(patterns);
         }
     }
 
     @Override
     protected synchronized void doClose() {
-        end();
+        closeDelegate();
     }
 }

@@ -14,7 +14,7 @@ import org.springframework.dao.QueryTimeoutException;
 import org.springframework.data.redis.RedisConnectionFailureException;
 import org.springframework.data.redis.RedisSystemException;
 
-/** Translates Lockstep's exceptions into Spring's, and keeps the text that says what became of the call. */
+/** Translates Lockstep's exceptions into Spring's. It keeps their messages, which say whether the command was executed. */
 final class ExceptionTranslation {
 
     private ExceptionTranslation() {}

@@ -43,57 +43,58 @@ final class FactoryDeployment {
 
     private static final int SENTINEL_PORT = 26379;
 
-    /** Of {@link LettuceConnectionFactory}. */
+    /** The name of a private field of {@link LettuceConnectionFactory}. */
     static final String CONFIGURATION_FIELD = "configuration";
 
     private final LettuceConnectionFactory factory;
-    private final LettuceClientConfiguration client;
+    private final LettuceClientConfiguration clientConfiguration;
 
     private FactoryDeployment(LettuceConnectionFactory factory) {
         this.factory = factory;
-        this.client = factory.getClientConfiguration();
+        this.clientConfiguration = factory.getClientConfiguration();
     }
 
     /** @throws IllegalArgumentException if Lockstep cannot use these settings; the message says what to do */
-    static Deployment of(LettuceConnectionFactory factory, LockstepProperties own) {
-        return new FactoryDeployment(factory).deployment(own);
+    static Deployment of(LettuceConnectionFactory factory, LockstepProperties properties) {
+        return new FactoryDeployment(factory).deployment(properties);
     }
 
-    private Deployment deployment(LockstepProperties own) {
+    private Deployment deployment(LockstepProperties properties) {
         RedisConfiguration configuration = configuration();
-        Deployment.Builder to;
+        Deployment.Builder builder;
         if (configuration instanceof RedisSentinelConfiguration sentinel) {
-            to = sentinels(sentinel);
+            builder = sentinelBuilder(sentinel);
         } else if (configuration instanceof RedisClusterConfiguration cluster) {
-            to = Deployment.builder(Mode.CLUSTER)
+            builder = Deployment.builder(Mode.CLUSTER)
                     .seeds(addresses(cluster.getClusterNodes(), RedisURI.DEFAULT_REDIS_PORT));
-            login(to, cluster.getUsername(), cluster.getPassword());
+            applyCredentials(builder, cluster.getUsername(), cluster.getPassword());
         } else if (configuration instanceof RedisStaticMasterReplicaConfiguration nodes) {
-            to = Deployment.builder(Mode.STANDALONE)
+            builder = Deployment.builder(Mode.STANDALONE)
                     .seeds(nodes.getNodes().stream()
                             .map(node -> new NodeAddress(node.getHostName(), node.getPort()))
                             .toList())
                     .database(nodes.getDatabase());
-            login(to, nodes.getUsername(), nodes.getPassword());
+            applyCredentials(builder, nodes.getUsername(), nodes.getPassword());
         } else if (factory.getSocketConfiguration() != null) {
             throw new IllegalArgumentException(
                     "The server is named by a socket file, and Lockstep connects by TCP only."
                             + " Give spring.data.redis.host, or set lockstep.enabled=false");
         } else {
-            RedisStandaloneConfiguration server = configuration instanceof RedisStandaloneConfiguration given
-                    ? given
+            RedisStandaloneConfiguration server = configuration instanceof RedisStandaloneConfiguration standalone
+                    ? standalone
                     : factory.getStandaloneConfiguration();
-            to = Deployment.builder(Mode.STANDALONE)
+            builder = Deployment.builder(Mode.STANDALONE)
                     .seed(server.getHostName(), server.getPort())
                     .database(server.getDatabase());
-            login(to, server.getUsername(), server.getPassword());
+            applyCredentials(builder, server.getUsername(), server.getPassword());
         }
-        client.getRedisCredentialsProviderFactory()
-                .ifPresent(provider -> to.credentials(provider.createCredentialsProvider(configuration)));
-        client.getClientName().ifPresent(to::clientName);
-        times(to, own);
-        tls(to);
-        return to.build();
+        clientConfiguration
+                .getRedisCredentialsProviderFactory()
+                .ifPresent(provider -> builder.credentials(provider.createCredentialsProvider(configuration)));
+        clientConfiguration.getClientName().ifPresent(builder::clientName);
+        applyTimeouts(builder, properties);
+        applyTls(builder);
+        return builder.build();
     }
 
     /** Reads the field, since Spring Data has a getter for each kind of configuration except the static one. */
@@ -108,83 +109,87 @@ final class FactoryDeployment {
         return (RedisConfiguration) ReflectionUtils.getField(field, factory);
     }
 
-    private Deployment.Builder sentinels(RedisSentinelConfiguration sentinel) {
-        Deployment.Builder to = Deployment.builder(Mode.SENTINEL)
+    private Deployment.Builder sentinelBuilder(RedisSentinelConfiguration sentinel) {
+        Deployment.Builder builder = Deployment.builder(Mode.SENTINEL)
                 .seeds(addresses(sentinel.getSentinels(), SENTINEL_PORT))
                 .primaryName(
                         sentinel.getMaster() == null
                                 ? null
                                 : sentinel.getMaster().getName())
                 .database(sentinel.getDatabase());
-        login(to, sentinel.getUsername(), sentinel.getPassword());
-        String password = text(sentinel.getSentinelPassword());
+        applyCredentials(builder, sentinel.getUsername(), sentinel.getPassword());
+        String password = passwordText(sentinel.getSentinelPassword());
         if (password != null) {
-            to.sentinelCredentials(orNull(sentinel.getSentinelUsername()), password);
+            builder.sentinelCredentials(blankToNull(sentinel.getSentinelUsername()), password);
         }
-        client.getRedisCredentialsProviderFactory()
-                .ifPresent(provider -> to.sentinelCredentials(provider.createSentinelCredentialsProvider(sentinel)));
-        return to;
+        clientConfiguration
+                .getRedisCredentialsProviderFactory()
+                .ifPresent(
+                        provider -> builder.sentinelCredentials(provider.createSentinelCredentialsProvider(sentinel)));
+        return builder;
     }
 
-    private static void login(Deployment.Builder to, @Nullable String user, RedisPassword password) {
-        String secret = text(password);
+    private static void applyCredentials(Deployment.Builder builder, @Nullable String user, RedisPassword password) {
+        String secret = passwordText(password);
         if (secret != null) {
-            to.credentials(orNull(user), secret);
+            builder.credentials(blankToNull(user), secret);
         }
     }
 
-    private static @Nullable String text(RedisPassword password) {
+    private static @Nullable String passwordText(RedisPassword password) {
         return password.toOptional().map(String::new).orElse(null);
     }
 
-    private static @Nullable String orNull(@Nullable String text) {
+    private static @Nullable String blankToNull(@Nullable String text) {
         return StringUtils.hasText(text) ? text : null;
     }
 
-    private static List<NodeAddress> addresses(Iterable<? extends RedisNode> nodes, int port) {
+    private static List<NodeAddress> addresses(Iterable<? extends RedisNode> nodes, int defaultPort) {
         List<NodeAddress> addresses = new ArrayList<>();
         for (RedisNode node : nodes) {
-            addresses.add(
-                    new NodeAddress(String.valueOf(node.getHost()), node.getPort() == null ? port : node.getPort()));
+            addresses.add(new NodeAddress(
+                    String.valueOf(node.getHost()), node.getPort() == null ? defaultPort : node.getPort()));
         }
         return addresses;
     }
 
-    private void times(Deployment.Builder to, LockstepProperties own) {
-        to.timeout(own.timeout());
-        Duration command = client.getCommandTimeout();
-        if (own.socketTimeout() != null) {
-            to.socketTimeout(own.socketTimeout());
-        } else if (command.compareTo(Duration.ofMillis(250)) < 0 && !command.isZero()) {
-            to.socketTimeout(command);
+    private void applyTimeouts(Deployment.Builder builder, LockstepProperties properties) {
+        builder.timeout(properties.timeout());
+        Duration commandTimeout = clientConfiguration.getCommandTimeout();
+        if (properties.socketTimeout() != null) {
+            builder.socketTimeout(properties.socketTimeout());
+        } else if (commandTimeout.compareTo(Duration.ofMillis(250)) < 0 && !commandTimeout.isZero()) {
+            builder.socketTimeout(commandTimeout);
         }
-        Duration connect = client.getClientOptions()
+        Duration connectTimeout = clientConfiguration
+                .getClientOptions()
                 .map(ClientOptions::getSocketOptions)
                 .map(SocketOptions::getConnectTimeout)
                 .orElse(SocketOptions.DEFAULT_CONNECT_TIMEOUT_DURATION);
-        if (isTyped(connect)) {
-            to.connectTimeout(connect);
+        if (isSetExplicitly(connectTimeout)) {
+            builder.connectTimeout(connectTimeout);
         }
     }
 
     @SuppressWarnings("ReferenceEquality") // the user's 10 s equal Lettuce's default, but are another object
-    private static boolean isTyped(Duration connectTimeout) {
+    private static boolean isSetExplicitly(Duration connectTimeout) {
         return connectTimeout != SocketOptions.DEFAULT_CONNECT_TIMEOUT_DURATION;
     }
 
-    private void tls(Deployment.Builder to) {
-        if (!client.isUseSsl()) {
+    private void applyTls(Deployment.Builder builder) {
+        if (!clientConfiguration.isUseSsl()) {
             return;
         }
-        if (client.isStartTls()) {
+        if (clientConfiguration.isStartTls()) {
             throw new IllegalArgumentException(
                     "STARTTLS is asked for, and Lockstep encrypts a connection from its first byte."
                             + " Remove startTls(), or set lockstep.enabled=false");
         }
         SslVerifyMode verify = verifyMode();
-        to.tls(new Tls(verify, null, null, null));
+        builder.tls(new Tls(verify, null, null, null));
         if (verify != SslVerifyMode.NONE) {
-            to.sslContext(context(client.getClientOptions()
+            builder.sslContext(sslContext(clientConfiguration
+                    .getClientOptions()
                     .map(ClientOptions::getSslOptions)
                     .orElse(ClientOptions.DEFAULT_SSL_OPTIONS)));
         }
@@ -193,21 +198,21 @@ final class FactoryDeployment {
     @SuppressWarnings("deprecation") // Spring Data Redis 3.3 has only isVerifyPeer()
     private SslVerifyMode verifyMode() {
         try {
-            return client.getVerifyMode();
+            return clientConfiguration.getVerifyMode();
         } catch (NoSuchMethodError e) {
-            return client.isVerifyPeer() ? SslVerifyMode.FULL : SslVerifyMode.NONE;
+            return clientConfiguration.isVerifyPeer() ? SslVerifyMode.FULL : SslVerifyMode.NONE;
         }
     }
 
     /** The TLS context from the options that Spring made of an {@code SslBundle}. */
-    private static SSLContext context(SslOptions options) {
+    private static SSLContext sslContext(SslOptions options) {
         if (!ObjectUtils.isEmpty(options.getProtocols()) || !ObjectUtils.isEmpty(options.getCipherSuites())) {
             log.warn("Lockstep ignores the ciphers and protocols of the SSL bundle, and uses those that"
                     + " the JVM allows");
         }
         try {
-            SslContext made = options.createSslContextBuilder().build();
-            if (made instanceof JdkSslContext jdk) {
+            SslContext nettyContext = options.createSslContextBuilder().build();
+            if (nettyContext instanceof JdkSslContext jdk) {
                 return jdk.context();
             }
         } catch (IOException | GeneralSecurityException e) {

@@ -23,7 +23,7 @@ final class FactoryReplacer
 
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
-    private final IdentityHashMap<Object, LockstepConnectionFactory> exchanged = new IdentityHashMap<>();
+    private final IdentityHashMap<Object, LockstepConnectionFactory> replacementByOriginal = new IdentityHashMap<>();
 
     FactoryReplacer(ConfigurableListableBeanFactory beans, Environment environment) {
         this.beans = beans;
@@ -32,31 +32,31 @@ final class FactoryReplacer
 
     /** Spring would add this only after it has made the other processors, and the factories that they need. */
     @Override
-    public void postProcessBeanFactory(ConfigurableListableBeanFactory same) {
-        beans.addBeanPostProcessor(new Early());
+    public void postProcessBeanFactory(ConfigurableListableBeanFactory beanFactory) {
+        beans.addBeanPostProcessor(new EarlyPostProcessor());
     }
 
-    /** Refuses what an endpoint cannot do. */
+    /** Fails startup if durable writes are configured for an endpoint that cannot provide them. */
     @Override
     public void afterSingletonsInstantiated() {
-        List<LockstepConnectionFactory> made;
-        synchronized (exchanged) {
-            made = List.copyOf(exchanged.values());
+        List<LockstepConnectionFactory> replacements;
+        synchronized (replacementByOriginal) {
+            replacements = List.copyOf(replacementByOriginal.values());
         }
-        made.forEach(this::checkDurability);
+        replacements.forEach(this::checkDurability);
     }
 
     /** If Redis is down the application starts all the same, and the client refuses each such write before it is sent. */
     private void checkDurability(LockstepConnectionFactory factory) {
-        LockstepProperties.Durability wanted =
+        LockstepProperties.Durability durability =
                 beans.getBean(LockstepProperties.class).durability();
-        if (!wanted.isAsked()) {
+        if (!durability.isEnabled()) {
             return;
         }
-        factory.contact().await();
+        factory.initialConnection().await();
         String reason = factory.lockstep().topology().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (reason != null) {
-            throw new IllegalStateException("lockstep.durability.replicas is " + wanted.replicas() + ", but "
+            throw new IllegalStateException("lockstep.durability.replicas is " + durability.replicas() + ", but "
                     + factory.deployment() + " would refuse each write. "
                     + Promise.describe(Map.of(Promise.DURABLE_WRITES, reason))
                     + " Remove the property, or use an endpoint that shows its replication");
@@ -68,64 +68,67 @@ final class FactoryReplacer
         if (bean.getClass() != LettuceConnectionFactory.class) {
             return bean;
         }
-        LockstepConnectionFactory made = over((LettuceConnectionFactory) bean, name);
-        synchronized (exchanged) {
-            exchanged.put(bean, made);
+        LockstepConnectionFactory replacement = createReplacement((LettuceConnectionFactory) bean, name);
+        synchronized (replacementByOriginal) {
+            replacementByOriginal.put(bean, replacement);
         }
-        return made;
+        return replacement;
     }
 
-    private LockstepConnectionFactory over(LettuceConnectionFactory plain, String name) {
-        LockstepProperties own = beans.getBean(LockstepProperties.class);
-        ClientProperties client = beans.getBean(ClientProperties.class);
+    private LockstepConnectionFactory createReplacement(LettuceConnectionFactory original, String name) {
+        LockstepProperties properties = beans.getBean(LockstepProperties.class);
+        ClientProperties clientProperties = beans.getBean(ClientProperties.class);
         ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
-        IgnoredSettings.warnOfOptions(environment, plain.getClientConfiguration(), own, client);
-        Views views = Views.of(own, plain.getClientConfiguration().getReadFrom(), client.preferReplicas());
-        Deployment.Builder where = ListedNodes.addTo(FactoryDeployment.of(plain, own), environment)
-                .holdWhenIsolated(client.holdWhenIsolated());
+        IgnoredSettings.warnOfOptions(environment, original.getClientConfiguration(), properties, clientProperties);
+        ViewFactory views = ViewFactory.of(
+                properties, original.getClientConfiguration().getReadFrom(), clientProperties.preferReplicas());
+        Deployment.Builder deploymentBuilder = MasterReplicaNodesProperty.addTo(
+                        FactoryDeployment.of(original, properties), environment)
+                .holdWhenIsolated(clientProperties.holdWhenIsolated());
         if (name.equals(RedissonConfiguration.BEAN) && !environment.containsProperty("lockstep.timeout")) {
-            where.timeout(RedissonConfiguration.callTimeout(beans, own.timeout()));
+            deploymentBuilder.timeout(RedissonConfiguration.callTimeout(beans, properties.timeout()));
         }
-        customizers.orderedStream().forEach(customizer -> customizer.customize(where));
-        Deployment deployment = where.build();
+        customizers.orderedStream().forEach(customizer -> customizer.customize(deploymentBuilder));
+        Deployment deployment = deploymentBuilder.build();
         Lockstep.Builder builder = Lockstep.builder(deployment)
-                .onRollback(own.onRollback())
-                .waitForFailover(client.waitForFailover())
-                .heldCalls(own.held().calls())
-                .heldBytes(own.held().size().toBytes());
-        Optional.ofNullable(client.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
-        plain.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
-        client.keyTimeout().forEach(builder::keyTimeout);
-        views.preference().accept(builder);
-        KeyEventSetting events = new KeyEventSetting();
-        builder.listener(events);
+                .onRollback(properties.onRollback())
+                .waitForFailover(clientProperties.waitForFailover())
+                .heldCalls(properties.held().calls())
+                .heldBytes(properties.held().size().toBytes());
+        Optional.ofNullable(clientProperties.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
+        original.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
+        clientProperties.keyTimeout().forEach(builder::keyTimeout);
+        views.replicaPreference().accept(builder);
+        KeyEventSetting keyEventSetting = new KeyEventSetting();
+        builder.listener(keyEventSetting);
         beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);
         customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
         // An application starts whether or not its servers do.
-        return new LockstepConnectionFactory(builder.connectLater(), deployment, views, events, plain);
+        return new LockstepConnectionFactory(builder.connectLater(), deployment, views, keyEventSetting, original);
     }
 
     /** Spring closes only the original bean, so this closes its replacement. */
     @Override
     public void postProcessBeforeDestruction(Object bean, String name) {
-        LockstepConnectionFactory made;
-        synchronized (exchanged) {
-            made = exchanged.remove(bean);
+        LockstepConnectionFactory replacement;
+        synchronized (replacementByOriginal) {
+            replacement = replacementByOriginal.remove(bean);
         }
-        if (made != null) {
-            made.destroy();
+        if (replacement != null) {
+            replacement.destroy();
         }
     }
 
     @Override
     public boolean requiresDestruction(Object bean) {
-        synchronized (exchanged) {
-            return exchanged.containsKey(bean);
+        synchronized (replacementByOriginal) {
+            return replacementByOriginal.containsKey(bean);
         }
     }
 
     /** Stands in until Spring has added all processors. Spring would count the same object twice, and warn of every bean. */
-    private final class Early implements InstantiationAwareBeanPostProcessor, DestructionAwareBeanPostProcessor {
+    private final class EarlyPostProcessor
+            implements InstantiationAwareBeanPostProcessor, DestructionAwareBeanPostProcessor {
 
         /** Moves behind the processors that were added since, which may change the factory's settings. */
         @Override

@@ -10,23 +10,28 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The session of one request with one factory. Its {@link RequestSession} guards all of it but {@link #seen}. */
+/**
+ * The read-your-writes session of one HTTP request on one connection factory. It continues from the request's session token, which has one
+ * <em>part</em> per Redis deployment, with the replication positions that the user has seen there.
+ *
+ * <p>Guarded by its {@link RequestSession}, except for {@link #currentPart}.
+ */
 final class FactorySession {
 
     private static final Logger log = LoggerFactory.getLogger(FactorySession.class);
 
     private final LockstepConnectionFactory factory;
-    private final SessionServers servers;
+    private final TokenPartMatcher matcher;
     private final Session session;
-    private final Set<TokenPart> taken = new HashSet<>();
-    private @Nullable Connections connections;
-    private boolean judged;
+    private final Set<TokenPart> appliedParts = new HashSet<>();
+    private @Nullable ViewConnections connections;
+    private boolean tokenApplied;
     private boolean replicasMayAnswer;
-    private volatile boolean waitedInVain;
+    private volatile boolean positionLookupFailed;
 
     FactorySession(LockstepConnectionFactory factory) {
         this.factory = factory;
-        this.servers = factory.sessionServers();
+        this.matcher = factory.tokenMatcher();
         this.session = factory.lockstep().newJoinedSession();
     }
 
@@ -34,61 +39,70 @@ final class FactorySession {
         return session;
     }
 
-    Connections connections() {
+    ViewConnections connections() {
         if (connections == null) {
             connections = factory.connections(session, replicasMayAnswer);
         }
         return connections;
     }
 
-    boolean hasJudged() {
-        return judged;
+    boolean isTokenApplied() {
+        return tokenApplied;
     }
 
-    /** Continues from its own parts. In doubt the primary answers: a foreign position would count as a rollback. */
-    void judge(Collection<TokenPart> parts, SessionFactories factories) {
-        if (!servers.areKnownFor(parts)) {
-            return; // to continue now would mean to wait for them
+    /**
+     * Continues from the parts of this deployment. If ownership of a part is ambiguous, reads go to the primary instead: a position of
+     * another deployment would be reported as a rollback.
+     */
+    void applyToken(Collection<TokenPart> parts, SessionFactories factories) {
+        if (!matcher.isTopologyKnownFor(parts)) {
+            return; // the topology is not known yet; do not wait for it
         }
-        boolean untold = false;
-        boolean stranger = false;
+        boolean primaryOnly = false;
+        boolean hasAmbiguousPart = false;
         for (TokenPart part : parts) {
-            if (servers.own(part)) {
-                untold |= part.isUntold();
-                if (taken.add(part)) {
-                    session.continueFrom(TokenText.token(servers.named(part).positions()));
+            if (matcher.owns(part)) {
+                primaryOnly |= part.isPrimaryOnly();
+                if (appliedParts.add(part)) {
+                    session.continueFrom(TokenCodec.toSessionToken(
+                            matcher.withLocalNames(part).positions()));
                 }
-            } else if (servers.mayOwn(part) && factories.ownerOf(part) == null) {
-                untold |= part.isUntold();
-                stranger = true;
+            } else if (matcher.mayOwn(part) && factories.ownerOf(part) == null) {
+                primaryOnly |= part.isPrimaryOnly();
+                hasAmbiguousPart = true;
             }
         }
-        // Beside a part of its own, a stranger matters only if it may come from a successor of the primary.
-        boolean may = !untold && (!stranger || (!taken.isEmpty() && servers.haveAllPrimaries()));
-        if (may != replicasMayAnswer) {
-            replicasMayAnswer = may;
+        // If a part did match, an ambiguous one matters only if it may come from a new primary that is not known here
+        // yet.
+        boolean replicasAllowed =
+                !primaryOnly && (!hasAmbiguousPart || (!appliedParts.isEmpty() && matcher.areAllPrimariesReachable()));
+        if (replicasAllowed != replicasMayAnswer) {
+            replicasMayAnswer = replicasAllowed;
             connections = null;
         }
-        judged = true;
+        tokenApplied = true;
     }
 
     /** The parts that this session continues from. */
-    List<TokenPart> taken() {
-        return List.copyOf(taken);
+    List<TokenPart> appliedParts() {
+        return List.copyOf(appliedParts);
     }
 
-    /** Null if it has seen nothing. May wait for a server, but not again after a failure. */
+    /**
+     * The positions that this session has seen; null if none. May wait for a server. After a failure it returns a primary-only part without
+     * waiting.
+     */
     @Nullable
-    TokenPart seen() {
-        if (!waitedInVain) {
+    TokenPart currentPart() {
+        if (!positionLookupFailed) {
             try {
-                var positions = TokenText.positions(session.token());
-                return positions.isEmpty() ? null : new TokenPart(servers.id(), positions);
+                var positions = TokenCodec.positions(session.token());
+                return positions.isEmpty() ? null : new TokenPart(matcher.deploymentId(), positions);
             } catch (RedisException e) {
                 log.debug("What a request has seen is not known yet: {}", e.getMessage());
-                waitedInVain = true;
+                positionLookupFailed = true;
             }
         }
-        return TokenPart.untold(servers.id());
+        return TokenPart.primaryOnly(matcher.deploymentId());
     }
 }

@@ -16,45 +16,48 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnection.Pipel
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /**
- * The getters and setters of a replaced factory. The original factory keeps the settings. Those that Lockstep has connected with
- * cannot change, since sessions and near caches belong to these servers and this database.
+ * The base class of a factory that replaces a {@link LettuceConnectionFactory}. It delegates getters and setters to the original. Settings
+ * that Lockstep has connected with cannot change, since sessions and near caches are tied to those servers and that database.
  */
 @SuppressWarnings("deprecation") // applications still call them
 abstract class FactorySettings extends LettuceConnectionFactory {
 
-    private final LettuceConnectionFactory plain;
-    private final List<?> connectedTo;
+    private final LettuceConnectionFactory original;
+    private final List<?> initialSettings;
 
-    FactorySettings(LettuceConnectionFactory plain) {
-        this.plain = plain;
-        connectedTo = target(plain);
-        setPhase(plain.getPhase());
-        setAutoStartup(plain.isAutoStartup());
-        setEarlyStartup(plain.isEarlyStartup());
-        setConvertPipelineAndTxResults(plain.getConvertPipelineAndTxResults());
+    FactorySettings(LettuceConnectionFactory original) {
+        this.original = original;
+        initialSettings = connectionSettings(original);
+        setPhase(original.getPhase());
+        setAutoStartup(original.isAutoStartup());
+        setEarlyStartup(original.isEarlyStartup());
+        setConvertPipelineAndTxResults(original.getConvertPipelineAndTxResults());
     }
 
-    private static List<?> target(LettuceConnectionFactory plain) {
+    private static List<?> connectionSettings(LettuceConnectionFactory original) {
         return Arrays.asList(
-                plain.getHostName(),
-                plain.getPort(),
-                plain.getDatabase(),
-                plain.getPassword(),
-                plain.getStandaloneConfiguration().getUsername(),
-                Objects.hash(plain.getSentinelConfiguration(), plain.getClusterConfiguration()));
+                original.getHostName(),
+                original.getPort(),
+                original.getDatabase(),
+                original.getPassword(),
+                original.getStandaloneConfiguration().getUsername(),
+                Objects.hash(original.getSentinelConfiguration(), original.getClusterConfiguration()));
     }
 
     /** The objects that the getters return have setters, too, which Spring reads at each start. */
     @Override
     public void start() {
         if (!isRunning()) {
-            refuseChange("setDatabase, or another setter of the factory's configuration", connectedTo, target(plain));
+            refuseChange(
+                    "setDatabase, or another setter of the factory's configuration",
+                    initialSettings,
+                    connectionSettings(original));
         }
         super.start();
     }
 
-    private static void refuseChange(String setter, @Nullable Object present, @Nullable Object wanted) {
-        if (!Objects.equals(present, wanted)) {
+    private static void refuseChange(String setter, @Nullable Object current, @Nullable Object requested) {
+        if (!Objects.equals(current, requested)) {
             throw new IllegalStateException(
                     setter + " cannot take effect: Lockstep has already connected with the settings of this"
                             + " factory. Set it by spring.data.redis.*, or in the @Bean method. For another server or database,"
@@ -62,13 +65,13 @@ abstract class FactorySettings extends LettuceConnectionFactory {
         }
     }
 
-    /** To Spring's own factory a cluster has to look like one server, or it would bypass Lockstep. */
+    /** Returns false to the superclass, which would otherwise use its own cluster client and bypass Lockstep. */
     @Override
     public boolean isClusterAware() {
-        if (!plain.isClusterAware()) {
+        if (!original.isClusterAware()) {
             return false;
         }
-        Optional<String> method = callingMethodOfSpring();
+        Optional<String> method = callingSuperclassMethod();
         if (method.equals(Optional.of("getReactiveClusterConnection"))) {
             throw new InvalidDataAccessApiUsageException("Commands to single nodes do not go over Lockstep: use"
                     + " getReactiveClusterConnection() of LockstepConnectionFactory.plain()");
@@ -79,11 +82,11 @@ abstract class FactorySettings extends LettuceConnectionFactory {
     /** Reactive calls always share: none of them can change a connection. */
     @Override
     public boolean getShareNativeConnection() {
-        return plain.getShareNativeConnection() || callingMethodOfSpring().isPresent();
+        return original.getShareNativeConnection() || callingSuperclassMethod().isPresent();
     }
 
     /** The reactive methods cannot be overridden instead, since the classes that they return are not public. */
-    private static Optional<String> callingMethodOfSpring() {
+    private static Optional<String> callingSuperclassMethod() {
         return StackWalker.getInstance()
                 .walk(frames -> frames.filter(
                                 frame -> frame.getClassName().equals(LettuceConnectionFactory.class.getName()))
@@ -93,92 +96,92 @@ abstract class FactorySettings extends LettuceConnectionFactory {
 
     @Override
     public LettuceClientConfiguration getClientConfiguration() {
-        return plain.getClientConfiguration();
+        return original.getClientConfiguration();
     }
 
     @Override
     public RedisStandaloneConfiguration getStandaloneConfiguration() {
-        return plain.getStandaloneConfiguration();
+        return original.getStandaloneConfiguration();
     }
 
     @Override
     public @Nullable RedisSentinelConfiguration getSentinelConfiguration() {
-        return plain.getSentinelConfiguration();
+        return original.getSentinelConfiguration();
     }
 
     @Override
     public @Nullable RedisClusterConfiguration getClusterConfiguration() {
-        return plain.getClusterConfiguration();
+        return original.getClusterConfiguration();
     }
 
     @Override
     public boolean isRedisSentinelAware() {
-        return plain.isRedisSentinelAware();
+        return original.isRedisSentinelAware();
     }
 
     @Override
     public String getHostName() {
-        return plain.getHostName();
+        return original.getHostName();
     }
 
     @Override
     public int getPort() {
-        return plain.getPort();
+        return original.getPort();
     }
 
     @Override
     public int getDatabase() {
-        return plain.getDatabase();
+        return original.getDatabase();
     }
 
     @Override
     public @Nullable String getPassword() {
-        return plain.getPassword();
+        return original.getPassword();
     }
 
     @Override
     public boolean isUseSsl() {
-        return plain.isUseSsl();
+        return original.isUseSsl();
     }
 
     @Override
     public boolean isVerifyPeer() {
-        return plain.isVerifyPeer();
+        return original.isVerifyPeer();
     }
 
     @Override
     public boolean isStartTls() {
-        return plain.isStartTls();
+        return original.isStartTls();
     }
 
     @Override
     public @Nullable String getClientName() {
-        return plain.getClientName();
+        return original.getClientName();
     }
 
     @Override
     public @Nullable ClientResources getClientResources() {
-        return plain.getClientResources();
+        return original.getClientResources();
     }
 
     @Override
     public long getTimeout() {
-        return plain.getTimeout();
+        return original.getTimeout();
     }
 
     @Override
     public long getShutdownTimeout() {
-        return plain.getShutdownTimeout();
+        return original.getShutdownTimeout();
     }
 
     @Override
     public boolean getValidateConnection() {
-        return plain.getValidateConnection();
+        return original.getValidateConnection();
     }
 
     @Override
     public boolean getEagerInitialization() {
-        return plain.getEagerInitialization();
+        return original.getEagerInitialization();
     }
 
     @Override
@@ -234,7 +237,7 @@ abstract class FactorySettings extends LettuceConnectionFactory {
     @Override
     public void setShutdownTimeout(long millis) {
         try {
-            plain.setShutdownTimeout(millis);
+            original.setShutdownTimeout(millis);
         } catch (IllegalStateException immutable) {
             refuseChange("setShutdownTimeout", getShutdownTimeout(), millis);
         }
@@ -242,26 +245,26 @@ abstract class FactorySettings extends LettuceConnectionFactory {
 
     @Override
     public void setShareNativeConnection(boolean on) {
-        plain.setShareNativeConnection(on);
+        original.setShareNativeConnection(on);
     }
 
     @Override
     public void setValidateConnection(boolean on) {
-        plain.setValidateConnection(on);
+        original.setValidateConnection(on);
     }
 
     @Override
     public void setEagerInitialization(boolean on) {
-        plain.setEagerInitialization(on);
+        original.setEagerInitialization(on);
     }
 
     @Override
     public void setPipeliningFlushPolicy(PipeliningFlushPolicy policy) {
-        plain.setPipeliningFlushPolicy(policy);
+        original.setPipeliningFlushPolicy(policy);
     }
 
     @Override
     public void setExecutor(AsyncTaskExecutor executor) {
-        plain.setExecutor(executor);
+        original.setExecutor(executor);
     }
 }

@@ -1,6 +1,6 @@
 package dev.lockstep.spring;
 
-import dev.lockstep.spring.internal.ForeignVariables;
+import dev.lockstep.spring.internal.ForeignVariableBindHandler;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
@@ -19,16 +19,16 @@ import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.util.StringUtils;
 
-/** The client properties, {@code spring.data.redis.*} properties and Lettuce options that are set and have no effect. */
+/** Finds the {@code lockstep.*} and {@code spring.data.redis.*} properties and the Lettuce options that are set but have no effect. */
 final class IgnoredSettings {
 
     private static final Logger log = LoggerFactory.getLogger(IgnoredSettings.class);
 
     private static final String PREFIX = "spring.data.redis.";
-    private static final String TIMEOUT = PREFIX + "timeout";
-    private static final String FAIL_FAST =
+    private static final String TIMEOUT_PROPERTY = PREFIX + "timeout";
+    private static final String FAIL_FAST_ADVICE =
             "To let one use of Redis fail fast, name the prefix of its keys, as in lockstep.key-timeout.[request_rate_limiter]=300ms";
-    static final List<String> NAMES = List.of(
+    static final List<String> IGNORED_PROPERTIES = List.of(
             "lettuce.pool.max-idle",
             "lettuce.pool.min-idle",
             "lettuce.pool.max-wait",
@@ -49,31 +49,33 @@ final class IgnoredSettings {
     private IgnoredSettings() {}
 
     /** The reason for each property that none of these factories honours. */
-    static Map<String, String> with(
+    static Map<String, String> withFactories(
             List<LockstepConnectionFactory> factories,
             Environment environment,
-            LockstepProperties own,
+            LockstepProperties lockstepProperties,
             ClientProperties client) {
         Map<String, String> ignored = new TreeMap<>();
-        List<String> set = NAMES.stream()
+        List<String> configured = IGNORED_PROPERTIES.stream()
                 .filter(name -> environment.containsProperty(PREFIX + name))
                 .toList();
-        if (!set.isEmpty()) {
+        if (!configured.isEmpty()) {
             ignored.put(
-                    PREFIX + (set.size() == 1 ? set.get(0) : "{" + String.join(", ", set) + "}"),
+                    PREFIX + (configured.size() == 1 ? configured.get(0) : "{" + String.join(", ", configured) + "}"),
                     "Lockstep has one connection per server and follows slots by itself");
         }
-        if (environment.containsProperty(TIMEOUT)) {
+        if (environment.containsProperty(TIMEOUT_PROPERTY)) {
             ignored.put(
-                    TIMEOUT,
+                    TIMEOUT_PROPERTY,
                     "It does not end calls over Lockstep: lockstep.timeout does, after "
-                            + callTimeout(factories.get(0).deployment().timeout(), client) + ". " + FAIL_FAST);
+                            + describeTimeout(factories.get(0).deployment().timeout(), client) + ". "
+                            + FAIL_FAST_ADVICE);
         }
         if (StringUtils.hasText(client.preferReplicas())
                 && factories.stream().noneMatch(LockstepConnectionFactory::readsFromReplicas)) {
             ignored.put("lockstep.prefer-replicas", "The primary answers all reads. Set lockstep.view=session");
         }
-        if (own.durability().timeout() != null && !own.durability().isAsked()) {
+        if (lockstepProperties.durability().timeout() != null
+                && !lockstepProperties.durability().isEnabled()) {
             ignored.put("lockstep.durability.timeout", "No write waits for replicas. Set lockstep.durability.replicas");
         }
         if (client.holdWhenIsolated()
@@ -86,7 +88,7 @@ final class IgnoredSettings {
     /** All client properties that are set, for an application in which no factory uses Lockstep. */
     static Map<String, String> withoutFactory(Environment environment) {
         Map<String, String> ignored = new TreeMap<>();
-        BindHandler tracking = new ForeignVariables(new BoundPropertiesTrackingBindHandler(
+        BindHandler tracking = new ForeignVariableBindHandler(new BoundPropertiesTrackingBindHandler(
                 property -> ignored.put(property.getName().toString(), "No connection factory uses Lockstep")));
         Binder.get(environment).bind("lockstep", Bindable.of(LockstepProperties.class), tracking);
         Binder.get(environment).bind("lockstep", Bindable.of(ClientProperties.class), tracking);
@@ -95,7 +97,7 @@ final class IgnoredSettings {
         return ignored;
     }
 
-    private static String callTimeout(Duration timeout, ClientProperties client) {
+    private static String describeTimeout(Duration timeout, ClientProperties client) {
         return timeout.toMillis() + " ms" + (client.waitForFailover() ? ", or as long as a failover needs" : "");
     }
 
@@ -103,23 +105,28 @@ final class IgnoredSettings {
     static void warnOfOptions(
             Environment environment,
             LettuceClientConfiguration client,
-            LockstepProperties own,
+            LockstepProperties lockstepProperties,
             ClientProperties properties) {
-        String callTimeout = callTimeout(own.timeout(), properties);
+        String callTimeout = describeTimeout(lockstepProperties.timeout(), properties);
         List<String> options = new ArrayList<>(
-                client.getClientOptions().map(IgnoredSettings::failingFast).orElse(List.of()));
-        Duration ofProperty =
-                Binder.get(environment).bind(TIMEOUT, Duration.class).orElse(RedisURI.DEFAULT_TIMEOUT_DURATION);
-        Duration command = client.getCommandTimeout();
-        if (!command.isZero() && command.compareTo(own.timeout()) < 0 && properties.maxWaitingThreads() == null) {
+                client.getClientOptions().map(IgnoredSettings::failFastOptions).orElse(List.of()));
+        Duration propertyTimeout = Binder.get(environment)
+                .bind(TIMEOUT_PROPERTY, Duration.class)
+                .orElse(RedisURI.DEFAULT_TIMEOUT_DURATION);
+        Duration commandTimeout = client.getCommandTimeout();
+        if (!commandTimeout.isZero()
+                && commandTimeout.compareTo(lockstepProperties.timeout()) < 0
+                && properties.maxWaitingThreads() == null) {
             log.warn(
                     "During a failover, calls wait for {} instead of the {} ms that Spring is set to, and may take all threads of a web server."
                             + " Set lockstep.max-waiting-threads=50, or lockstep.timeout={}ms",
                     callTimeout,
-                    command.toMillis(),
-                    command.toMillis());
+                    commandTimeout.toMillis(),
+                    commandTimeout.toMillis());
         }
-        if (!command.equals(ofProperty) && !command.isZero() && command.compareTo(own.timeout()) < 0) {
+        if (!commandTimeout.equals(propertyTimeout)
+                && !commandTimeout.isZero()
+                && commandTimeout.compareTo(lockstepProperties.timeout()) < 0) {
             options.add("commandTimeout");
         }
         if (!options.isEmpty()) {
@@ -127,11 +134,11 @@ final class IgnoredSettings {
                     "These options of Lettuce end no call, since Lockstep waits out a failover for up to lockstep.timeout ({}): {}. {}",
                     callTimeout,
                     String.join(", ", options),
-                    FAIL_FAST);
+                    FAIL_FAST_ADVICE);
         }
     }
 
-    private static List<String> failingFast(ClientOptions options) {
+    private static List<String> failFastOptions(ClientOptions options) {
         List<String> names = new ArrayList<>();
         if (options.getDisconnectedBehavior() == ClientOptions.DisconnectedBehavior.REJECT_COMMANDS) {
             names.add("disconnectedBehavior");

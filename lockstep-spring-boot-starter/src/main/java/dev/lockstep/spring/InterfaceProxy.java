@@ -14,17 +14,17 @@ interface InterfaceProxy {
     @Nullable
     Object call(Method method, @Nullable Object @Nullable [] arguments) throws Throwable;
 
-    static <T> T of(Class<T> type, InterfaceProxy calls) {
+    static <T> T of(Class<T> type, InterfaceProxy handler) {
         return type.cast(Proxy.newProxyInstance(
                 InterfaceProxy.class.getClassLoader(),
                 new Class<?>[] {type},
-                (proxy, method, arguments) -> calls.call(method, arguments)));
+                (proxy, method, arguments) -> handler.call(method, arguments)));
     }
 
     /** Calls the method on the target, and throws its exceptions unwrapped. */
-    static Object pass(Object to, Method method, @Nullable Object @Nullable [] arguments) throws Throwable {
+    static Object invokeOn(Object target, Method method, @Nullable Object @Nullable [] arguments) throws Throwable {
         try {
-            return method.invoke(to, arguments);
+            return method.invoke(target, arguments);
         } catch (InvocationTargetException e) {
             throw e.getTargetException();
         }

@@ -22,59 +22,60 @@ final class KeyEventSetting implements LockstepListener {
 
     private static final Logger log = LoggerFactory.getLogger(KeyEventSetting.class);
 
-    private static final String NAME = "notify-keyspace-events";
+    private static final String CONFIG_NAME = "notify-keyspace-events";
 
     private volatile @Nullable Lockstep lockstep;
-    private volatile String wanted = "";
+    private volatile String requestedFlags = "";
 
     /** Sets the client whose servers get the setting. */
-    void of(Lockstep those) {
-        lockstep = those;
+    void setClient(Lockstep client) {
+        lockstep = client;
     }
 
     /** Wraps the commands to remember this setting, and to apply it later if there is no primary now. */
-    RedisServerCommands notedOf(RedisServerCommands commands, PrimaryArrival arrival) {
+    RedisServerCommands wrap(RedisServerCommands commands, PrimaryAwaiter primaryAwaiter) {
         return InterfaceProxy.of(
                 RedisServerCommands.class,
-                (method, arguments) -> arguments != null && NAME.equals(arguments[0])
-                        ? call(commands, method, arguments, arrival)
-                        : InterfaceProxy.pass(commands, method, arguments));
+                (method, arguments) -> arguments != null && CONFIG_NAME.equals(arguments[0])
+                        ? interceptConfigCommand(commands, method, arguments, primaryAwaiter)
+                        : InterfaceProxy.invokeOn(commands, method, arguments));
     }
 
-    private @Nullable Object call(
-            RedisServerCommands commands, Method method, @Nullable Object[] arguments, PrimaryArrival arrival)
+    private @Nullable Object interceptConfigCommand(
+            RedisServerCommands commands, Method method, @Nullable Object[] arguments, PrimaryAwaiter primaryAwaiter)
             throws Throwable {
-        boolean there = arrival.isSoon();
+        boolean primaryAvailable = primaryAwaiter.awaitBriefly();
         if (method.getName().equals("setConfig")) {
-            wanted = String.valueOf(arguments[1]);
-            if (!there) {
-                arrival.whenThere().thenRun(this::add);
+            requestedFlags = String.valueOf(arguments[1]);
+            if (!primaryAvailable) {
+                primaryAwaiter.whenAvailable().thenRun(this::applyFlags);
                 return null;
             }
-        } else if (!there) {
-            Properties noted = new Properties();
-            noted.setProperty(NAME, wanted);
-            return noted;
+        } else if (!primaryAvailable) {
+            Properties pendingConfig = new Properties();
+            pendingConfig.setProperty(CONFIG_NAME, requestedFlags);
+            return pendingConfig;
         }
-        return InterfaceProxy.pass(commands, method, arguments);
+        return InterfaceProxy.invokeOn(commands, method, arguments);
     }
 
     @Override
     public void onFailover(Failover failover) {
-        add();
+        applyFlags();
     }
 
-    private void add() {
-        Lockstep those = lockstep;
-        String more = wanted;
-        if (those == null || more.isEmpty()) {
+    private void applyFlags() {
+        Lockstep client = lockstep;
+        String flags = requestedFlags;
+        if (client == null || flags.isEmpty()) {
             return;
         }
-        RedisAsyncCommands<String, String> servers = those.primary().async();
-        servers.configGet(NAME)
-                .thenCompose(now -> servers.configSet(NAME, union(now.getOrDefault(NAME, ""), more)))
+        RedisAsyncCommands<String, String> servers = client.primary().async();
+        servers.configGet(CONFIG_NAME)
+                .thenCompose(
+                        current -> servers.configSet(CONFIG_NAME, union(current.getOrDefault(CONFIG_NAME, ""), flags)))
                 .exceptionally(e -> {
-                    log.warn("{}={} could not be set: events of keys may not be heard", NAME, more, e);
+                    log.warn("{}={} could not be set: events of keys may not be heard", CONFIG_NAME, flags, e);
                     return null;
                 });
     }

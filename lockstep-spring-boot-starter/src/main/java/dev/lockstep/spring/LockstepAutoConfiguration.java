@@ -1,7 +1,7 @@
 package dev.lockstep.spring;
 
 import dev.lockstep.client.Lockstep;
-import dev.lockstep.spring.internal.ForeignVariables;
+import dev.lockstep.spring.internal.ForeignVariableBindHandler;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
@@ -24,7 +24,7 @@ import org.springframework.context.annotation.Role;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
-/** All of Spring Data Redis over Lockstep, as {@code spring.data.redis.*} and {@code lockstep.*} say. */
+/** Auto-configuration that runs Spring Data Redis over Lockstep, configured by {@code spring.data.redis.*} and {@code lockstep.*}. */
 @AutoConfiguration(
         afterName = {
             "org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration", // Spring Boot 3
@@ -40,7 +40,7 @@ public class LockstepAutoConfiguration {
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static ConfigurationPropertiesBindHandlerAdvisor lockstepForeignVariables() {
-        return ForeignVariables::new;
+        return ForeignVariableBindHandler::new;
     }
 
     @Bean
@@ -49,13 +49,13 @@ public class LockstepAutoConfiguration {
     }
 
     @Bean
-    static UnreadProperties lockstepUnreadProperties(ListableBeanFactory beans, Environment environment) {
-        return new UnreadProperties(beans, environment);
+    static UnboundProperties lockstepUnreadProperties(ListableBeanFactory beans, Environment environment) {
+        return new UnboundProperties(beans, environment);
     }
 
     @Bean
     static ConfigurationReport lockstepConfigurationReport(
-            ConfigurableApplicationContext context, UnreadProperties unread) {
+            ConfigurableApplicationContext context, UnboundProperties unread) {
         return new ConfigurationReport(context, unread);
     }
 
@@ -65,8 +65,8 @@ public class LockstepAutoConfiguration {
     @ConditionalOnMissingBean
     @ConditionalOnSingleCandidate(RedisConnectionFactory.class)
     Lockstep lockstep(RedisConnectionFactory factory) {
-        if (factory instanceof LockstepConnectionFactory own) {
-            return own.lockstep();
+        if (factory instanceof LockstepConnectionFactory lockstepFactory) {
+            return lockstepFactory.lockstep();
         }
         throw new IllegalStateException("There is no Lockstep: the application's RedisConnectionFactory is a "
                 + factory.getClass().getName() + ", and only a LettuceConnectionFactory is replaced");

@@ -33,46 +33,48 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnection;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionProvider;
 import org.springframework.data.redis.connection.lettuce.LettuceSentinelConnection;
 
-/** Spring Data's connection over a view, which translates Lockstep's exceptions. */
+/**
+ * A Spring Data connection that sends its commands through Lockstep. It gives transactions an exclusive connection, defers subscriptions
+ * while there is no primary, emulates cross-slot commands, and translates Lockstep's exceptions.
+ */
 final class LockstepConnection extends LettuceConnection {
 
-    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final long WATCH_RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final ConnectionSelector selector;
-    private final long patienceNanos;
-    private final LettuceConnectionProvider messages;
-    private final PrimaryArrival arrival;
-    private final KeyEventSetting events;
-    private final BooleanSupplier sharded;
-    private final @Nullable AcrossSlots across;
+    private final long timeoutNanos;
+    private final LettuceConnectionProvider pubSubProvider;
+    private final PrimaryAwaiter primaryAwaiter;
+    private final KeyEventSetting keyEventSetting;
+    private final BooleanSupplier isCluster;
+    private final @Nullable CrossSlotFallback crossSlotFallback;
     private final @Nullable KeyCommandListener keyCommandListener;
-    private @Nullable DeferredSubscription subscription;
+    private @Nullable DeferredSubscription deferredSubscription;
 
     /**
-     * @param messages where connections for messages come from
-     * @param timeout longer than that of any call, in milliseconds, since each call ends by itself and says why
-     * @param sharded whether this is known to be a Redis Cluster
-     * @param cluster Spring's own connection for what Redis Cluster cannot do; null if this is known to be none
+     * @param timeoutMillis longer than that of any call, so that Lockstep's more informative timeout fires first
+     * @param isCluster whether this is known to be a Redis Cluster
+     * @param cluster opens Spring's own connection for cross-slot commands; null if this is known not to be a cluster
      */
     LockstepConnection(
             ConnectionSelector selector,
-            LettuceConnectionProvider messages,
-            long timeout,
+            LettuceConnectionProvider pubSubProvider,
+            long timeoutMillis,
             int database,
-            PrimaryArrival arrival,
-            KeyEventSetting events,
-            BooleanSupplier sharded,
+            PrimaryAwaiter primaryAwaiter,
+            KeyEventSetting keyEventSetting,
+            BooleanSupplier isCluster,
             @Nullable Supplier<RedisClusterConnection> cluster,
             @Nullable KeyCommandListener keyCommandListener) {
-        super(selector.shared(), messages, timeout, database);
+        super(selector.shared(), pubSubProvider, timeoutMillis, database);
         this.selector = selector;
-        this.patienceNanos = TimeUnit.MILLISECONDS.toNanos(timeout);
-        this.messages = messages;
-        this.arrival = arrival;
-        this.events = events;
-        this.sharded = sharded;
+        this.timeoutNanos = TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
+        this.pubSubProvider = pubSubProvider;
+        this.primaryAwaiter = primaryAwaiter;
+        this.keyEventSetting = keyEventSetting;
+        this.isCluster = isCluster;
         this.keyCommandListener = keyCommandListener;
-        this.across = cluster == null ? null : new AcrossSlots(this, cluster);
+        this.crossSlotFallback = cluster == null ? null : new CrossSlotFallback(this, cluster);
     }
 
     @Override
@@ -82,7 +84,7 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public RedisClusterAsyncCommands<byte[], byte[]> getNativeConnection() {
-        selector.markExposed();
+        selector.markNativeApiExposed();
         return super.getNativeConnection();
     }
 
@@ -97,7 +99,7 @@ final class LockstepConnection extends LettuceConnection {
         try {
             return super.closePipeline();
         } catch (RuntimeException e) {
-            selector.pipelineFailed();
+            selector.onPipelineFailed();
             throw e;
         } finally {
             selector.closePipeline();
@@ -106,7 +108,7 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public void select(int database) {
-        if (!selector.maySelect() || sharded.getAsBoolean()) {
+        if (!selector.maySelect() || isCluster.getAsBoolean()) {
             super.select(database); // refuses
         }
         if (isQueueing()) {
@@ -123,22 +125,22 @@ final class LockstepConnection extends LettuceConnection {
     /** The first WATCH changes nothing, so it may wait until its shard serves the slot, as other calls do. */
     @Override
     public void watch(byte[]... keys) {
-        boolean first = !selector.isInTransaction() && !isPipelined();
-        long began = System.nanoTime();
+        boolean isFirstWatch = !selector.isInTransaction() && !isPipelined();
+        long startNanos = System.nanoTime();
         byte[] key = keys.length == 0 ? null : keys[0];
         while (true) {
-            begin(key);
+            beginTransaction(key);
             try {
                 super.watch(keys);
                 return;
             } catch (RedisConnectionFailureException notExecuted) {
-                if (!first
-                        || System.nanoTime() - began > patienceNanos
+                if (!isFirstWatch
+                        || System.nanoTime() - startNanos > timeoutNanos
                         || Thread.currentThread().isInterrupted()) {
                     throw notExecuted;
                 }
                 selector.endTransaction();
-                LockSupport.parkNanos(PAUSE_NANOS);
+                LockSupport.parkNanos(WATCH_RETRY_DELAY_NANOS);
                 try {
                     selector.awaitSlot(key);
                 } catch (RuntimeException e) {
@@ -153,24 +155,24 @@ final class LockstepConnection extends LettuceConnection {
     @Override
     public @Nullable Object execute(String command, byte[]... arguments) {
         if (command.strip().equalsIgnoreCase("WATCH") && arguments.length > 0) {
-            begin(arguments[0]);
+            beginTransaction(arguments[0]);
         }
         return super.execute(command, arguments);
     }
 
     @Override
     public void multi() {
-        begin(null);
+        beginTransaction(null);
         try {
             super.multi();
         } catch (RuntimeException e) {
-            forgetTransaction();
+            resetTransaction();
             throw e;
         }
     }
 
     /** Spring Data has recorded the failed MULTI, and would refuse the WATCH of the next attempt. */
-    private void forgetTransaction() {
+    private void resetTransaction() {
         selector.endTransaction();
         try {
             super.discard();
@@ -180,7 +182,7 @@ final class LockstepConnection extends LettuceConnection {
     }
 
     /** Runs before Spring Data records the transaction, which would stay recorded if it cannot begin. */
-    private void begin(byte @Nullable [] key) {
+    private void beginTransaction(byte @Nullable [] key) {
         try {
             selector.beginTransaction(key);
         } catch (RuntimeException e) {
@@ -218,40 +220,47 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public void subscribe(MessageListener listener, byte[]... channels) {
-        listen(listener, () -> super.subscribe(listener, channels), later -> later.subscribe(channels));
+        subscribeOrDefer(
+                listener, () -> super.subscribe(listener, channels), subscription -> subscription.subscribe(channels));
     }
 
     @Override
     public void pSubscribe(MessageListener listener, byte[]... patterns) {
-        listen(listener, () -> super.pSubscribe(listener, patterns), later -> later.pSubscribe(patterns));
+        subscribeOrDefer(
+                listener,
+                () -> super.pSubscribe(listener, patterns),
+                subscription -> subscription.pSubscribe(patterns));
     }
 
     /** Subscribes now if there is a primary, or if Spring Data will refuse the call; else later. */
-    private void listen(MessageListener listener, Runnable now, Consumer<Subscription> later) {
-        if (isSubscribed() || isQueueing() || isPipelined() || arrival.isSoon()) {
+    private void subscribeOrDefer(
+            MessageListener listener, Runnable subscribeNow, Consumer<Subscription> subscribeLater) {
+        if (isSubscribed() || isQueueing() || isPipelined() || primaryAwaiter.awaitBriefly()) {
             try {
-                now.run();
+                subscribeNow.run();
                 return;
-            } catch (RedisConnectionFailureException gone) {
+            } catch (RedisConnectionFailureException unavailable) {
                 if (isSubscribed()) {
-                    throw gone;
+                    throw unavailable;
                 }
             }
         }
-        DeferredSubscription made = new DeferredSubscription(listener, arrival, () -> open(listener));
-        subscription = made;
-        made.beginWhenPossible();
-        later.accept(made);
+        DeferredSubscription deferred =
+                new DeferredSubscription(listener, primaryAwaiter, () -> openSubscription(listener));
+        deferredSubscription = deferred;
+        deferred.subscribeWhenAvailable();
+        subscribeLater.accept(deferred);
     }
 
     @SuppressWarnings("unchecked") // a connection has the types of its provider's codec
-    private Subscription open(MessageListener listener) {
-        return doCreateSubscription(listener, messages.getConnection(StatefulRedisPubSubConnection.class), messages);
+    private Subscription openSubscription(MessageListener listener) {
+        return doCreateSubscription(
+                listener, pubSubProvider.getConnection(StatefulRedisPubSubConnection.class), pubSubProvider);
     }
 
     @Override
     public @Nullable Subscription getSubscription() {
-        return subscription != null ? subscription : super.getSubscription();
+        return deferredSubscription != null ? deferredSubscription : super.getSubscription();
     }
 
     @Override
@@ -259,33 +268,33 @@ final class LockstepConnection extends LettuceConnection {
         selector.awaitTransactions();
         super.close();
         selector.close();
-        if (subscription != null) {
-            subscription.close();
+        if (deferredSubscription != null) {
+            deferredSubscription.close();
         }
     }
 
     @Override
     public RedisServerCommands serverCommands() {
-        return events.notedOf(super.serverCommands(), arrival);
+        return keyEventSetting.wrap(super.serverCommands(), primaryAwaiter);
     }
 
     @Override
     public RedisStreamCommands streamCommands() {
-        return BlockingStreamReads.of(super.streamCommands());
+        return BlockingStreamReads.wrap(super.streamCommands());
     }
 
     @Override
     public RedisKeyCommands keyCommands() {
-        return observed(RedisKeyCommands.class, super.keyCommands(), RedisClusterConnection::keyCommands);
+        return withListener(RedisKeyCommands.class, super.keyCommands(), RedisClusterConnection::keyCommands);
     }
 
     @Override
     public RedisStringCommands stringCommands() {
-        return observed(RedisStringCommands.class, super.stringCommands(), RedisClusterConnection::stringCommands);
+        return withListener(RedisStringCommands.class, super.stringCommands(), RedisClusterConnection::stringCommands);
     }
 
-    private <T> T observed(Class<T> type, T commands, AcrossSlots.Kind<T> kind) {
-        T target = everywhere(type, commands, kind);
+    private <T> T withListener(Class<T> type, T commands, CrossSlotFallback.CommandGroup<T> group) {
+        T target = withCrossSlotFallback(type, commands, group);
         return keyCommandListener == null
                 ? target
                 : InterfaceProxy.of(type, new ObservedCommands(target, keyCommandListener));
@@ -293,29 +302,31 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public RedisListCommands listCommands() {
-        return everywhere(RedisListCommands.class, super.listCommands(), RedisClusterConnection::listCommands);
+        return withCrossSlotFallback(
+                RedisListCommands.class, super.listCommands(), RedisClusterConnection::listCommands);
     }
 
     @Override
     public RedisSetCommands setCommands() {
-        return everywhere(RedisSetCommands.class, super.setCommands(), RedisClusterConnection::setCommands);
+        return withCrossSlotFallback(RedisSetCommands.class, super.setCommands(), RedisClusterConnection::setCommands);
     }
 
     @Override
     public RedisZSetCommands zSetCommands() {
-        return everywhere(RedisZSetCommands.class, super.zSetCommands(), RedisClusterConnection::zSetCommands);
+        return withCrossSlotFallback(
+                RedisZSetCommands.class, super.zSetCommands(), RedisClusterConnection::zSetCommands);
     }
 
     @Override
     public RedisHyperLogLogCommands hyperLogLogCommands() {
-        return everywhere(
+        return withCrossSlotFallback(
                 RedisHyperLogLogCommands.class,
                 super.hyperLogLogCommands(),
                 RedisClusterConnection::hyperLogLogCommands);
     }
 
-    private <T> T everywhere(Class<T> type, T commands, AcrossSlots.Kind<T> kind) {
-        return across == null ? commands : across.also(type, commands, kind);
+    private <T> T withCrossSlotFallback(Class<T> type, T commands, CrossSlotFallback.CommandGroup<T> group) {
+        return crossSlotFallback == null ? commands : crossSlotFallback.wrap(type, commands, group);
     }
 
     /** For {@code setSentinelConfiguration}. Spring Data would ask the connection provider, which reaches no sentinels. */
@@ -335,7 +346,7 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     protected DataAccessException convertLettuceAccessException(Exception failure) {
-        DataAccessException known = ExceptionTranslation.translate(failure);
-        return known != null ? known : super.convertLettuceAccessException(failure);
+        DataAccessException translated = ExceptionTranslation.translate(failure);
+        return translated != null ? translated : super.convertLettuceAccessException(failure);
     }
 }

@@ -38,56 +38,56 @@ import reactor.core.scheduler.Schedulers;
  */
 public class LockstepConnectionFactory extends FactorySettings {
 
-    private static final Duration BACKSTOP = Duration.ofSeconds(2);
-    private static final ThreadLocal<@Nullable Duration> HURRY = new ThreadLocal<>();
+    private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(2);
+    private static final ThreadLocal<@Nullable Duration> TIMEOUT_OVERRIDE = new ThreadLocal<>();
 
     private final Lockstep lockstep;
     private final Deployment deployment;
-    private final LettuceConnectionFactory plain;
-    private final Views views;
-    private final Duration patience;
-    private final Connections shared;
-    private final PrimaryArrival arrival;
-    private final KeyEventSetting events;
-    private final FirstContact contact;
-    private final ClusterFactory foundCluster;
-    private final Provider ofBytes;
+    private final LettuceConnectionFactory original;
+    private final ViewFactory views;
+    private final Duration blockingTimeout;
+    private final ViewConnections sharedConnections;
+    private final PrimaryAwaiter primaryAwaiter;
+    private final KeyEventSetting keyEventSetting;
+    private final InitialConnection initialConnection;
+    private final LazyClusterFactory detectedClusterFactory;
+    private final Provider byteArrayProvider;
     private final TransactionLimit transactionLimit;
-    private final SessionServers sessionServers;
-    private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> reactive;
+    private final TokenPartMatcher tokenMatcher;
+    private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> sharedReactiveConnection;
     private volatile @Nullable KeyCommandListener keyCommandListener;
 
     /**
-     * @param events a listener of {@code lockstep}
-     * @param plain the factory that this one replaces, with all its settings; not started yet
+     * @param keyEventSetting a listener of {@code lockstep}
+     * @param original the factory that this one replaces, with all its settings; not started yet
      */
     LockstepConnectionFactory(
             Lockstep lockstep,
             Deployment deployment,
-            Views views,
-            KeyEventSetting events,
-            LettuceConnectionFactory plain) {
-        super(plain);
+            ViewFactory views,
+            KeyEventSetting keyEventSetting,
+            LettuceConnectionFactory original) {
+        super(original);
         this.lockstep = lockstep;
         this.deployment = deployment;
-        this.plain = plain;
+        this.original = original;
         this.views = views;
-        this.transactionLimit = TransactionLimit.of(plain.getClientConfiguration());
-        this.patience = patience(deployment, plain);
-        this.shared = new Connections(views.shared(lockstep), patience);
-        this.arrival = new PrimaryArrival(lockstep.primary());
-        this.events = events;
-        events.of(lockstep);
-        this.contact = new FirstContact(lockstep);
-        this.foundCluster = new ClusterFactory(deployment, plain);
-        this.ofBytes = new Provider(ByteArrayCodec.INSTANCE);
-        this.sessionServers = new SessionServers(this);
+        this.transactionLimit = TransactionLimit.of(original.getClientConfiguration());
+        this.blockingTimeout = blockingTimeout(deployment, original);
+        this.sharedConnections = new ViewConnections(views.shared(lockstep), blockingTimeout);
+        this.primaryAwaiter = new PrimaryAwaiter(lockstep.primary());
+        this.keyEventSetting = keyEventSetting;
+        keyEventSetting.setClient(lockstep);
+        this.initialConnection = new InitialConnection(lockstep);
+        this.detectedClusterFactory = new LazyClusterFactory(deployment, original);
+        this.byteArrayProvider = new Provider(ByteArrayCodec.INSTANCE);
+        this.tokenMatcher = new TokenPartMatcher(this);
     }
 
-    /** A call that waits in the server may take as long as with Lettuce. */
-    private static Duration patience(Deployment deployment, LettuceConnectionFactory plain) {
-        Duration command = plain.getClientConfiguration().getCommandTimeout();
-        return command.compareTo(deployment.timeout()) > 0 ? command : deployment.timeout();
+    /** Blocking commands may take as long as with Lettuce. */
+    private static Duration blockingTimeout(Deployment deployment, LettuceConnectionFactory original) {
+        Duration commandTimeout = original.getClientConfiguration().getCommandTimeout();
+        return commandTimeout.compareTo(deployment.timeout()) > 0 ? commandTimeout : deployment.timeout();
     }
 
     /** The client behind all connections of this factory, for views, sessions and durability of your own. */
@@ -104,28 +104,30 @@ public class LockstepConnectionFactory extends FactorySettings {
         return deployment;
     }
 
-    SessionServers sessionServers() {
-        return sessionServers;
+    TokenPartMatcher tokenMatcher() {
+        return tokenMatcher;
     }
 
-    FirstContact contact() {
-        return contact;
+    InitialConnection initialConnection() {
+        return initialConnection;
     }
 
     /** Whether this is a cluster, or a single server's address that has not answered yet and may lead to one. */
     boolean mayBeCluster() {
-        boolean open = deployment.mode() == Deployment.Mode.STANDALONE && !contact.isMade();
-        return open || lockstep.isCluster();
+        boolean undetermined = deployment.mode() == Deployment.Mode.STANDALONE && !initialConnection.isEstablished();
+        return undetermined || lockstep.isCluster();
     }
 
     /** Spring's own factory for the nodes of a cluster. */
-    private LettuceConnectionFactory nodes() {
-        return deployment.mode() == Deployment.Mode.STANDALONE && lockstep.isCluster() ? foundCluster.get() : plain();
+    private LettuceConnectionFactory clusterFactory() {
+        return deployment.mode() == Deployment.Mode.STANDALONE && lockstep.isCluster()
+                ? detectedClusterFactory.get()
+                : plain();
     }
 
     /**
-     * The session of this thread's request, with what it has seen here and in other processes; null if there is no request, or
-     * if {@code lockstep.session.propagation} is not set.
+     * The read-your-writes session of this thread's HTTP request; null if there is no request, or if {@code lockstep.session.propagation}
+     * is not set.
      */
     public @Nullable Session session() {
         RequestSession request = RequestSession.current();
@@ -137,12 +139,12 @@ public class LockstepConnectionFactory extends FactorySettings {
      * that can do without Redis.
      */
     public static <T extends @Nullable Object> T within(Duration time, Supplier<T> action) {
-        Duration before = HURRY.get();
-        HURRY.set(time);
+        Duration previous = TIMEOUT_OVERRIDE.get();
+        TIMEOUT_OVERRIDE.set(time);
         try {
             return action.get();
         } finally {
-            HURRY.set(before);
+            TIMEOUT_OVERRIDE.set(previous);
         }
     }
 
@@ -152,19 +154,20 @@ public class LockstepConnectionFactory extends FactorySettings {
     }
 
     /** For the request that this thread works for, if any. */
-    private Connections connections() {
-        Connections all = connections(RequestSession.current());
-        Duration time = HURRY.get();
-        return time == null ? all : all.within(time);
+    private ViewConnections connections() {
+        ViewConnections base = connections(RequestSession.current());
+        Duration time = TIMEOUT_OVERRIDE.get();
+        return time == null ? base : base.withTimeout(time);
     }
 
-    private Connections connections(@Nullable RequestSession request) {
-        return request == null ? shared : request.connections(this);
+    private ViewConnections connections(@Nullable RequestSession request) {
+        return request == null ? sharedConnections : request.connections(this);
     }
 
-    /** For the calls of one session; {@code fresh} says whether replicas may answer. */
-    Connections connections(Session session, boolean fresh) {
-        return new Connections(fresh ? views.of(session) : views.onPrimary(session), patience);
+    /** The connections for the calls of one session. */
+    ViewConnections connections(Session session, boolean replicasAllowed) {
+        return new ViewConnections(
+                replicasAllowed ? views.forSession(session) : views.onPrimary(session), blockingTimeout);
     }
 
     /** Creates no client: Lockstep has the connections. */
@@ -182,7 +185,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** As Spring's own, but without {@link #isClusterAware()}, which is too slow for each call. */
     @Override
     public RedisConnection getConnection() {
-        RedisConnection stub = WriterProbe.connection(this);
+        RedisConnection stub = WriterProbe.stubConnection(this);
         if (stub != null) {
             return stub;
         }
@@ -190,7 +193,10 @@ public class LockstepConnectionFactory extends FactorySettings {
             super.getConnection(); // throws, and names the state
         }
         LettuceConnection connection = doCreateLettuceConnection(
-                null, ofBytes, shared.maxTimeout().plus(BACKSTOP).toMillis(), getDatabase());
+                null,
+                byteArrayProvider,
+                sharedConnections.maxTimeout().plus(TIMEOUT_MARGIN).toMillis(),
+                getDatabase());
         connection.setConvertPipelineAndTxResults(getConvertPipelineAndTxResults());
         return connection;
     }
@@ -199,16 +205,16 @@ public class LockstepConnectionFactory extends FactorySettings {
     protected LettuceConnection doCreateLettuceConnection(
             @Nullable StatefulRedisConnection<byte[], byte[]> shared,
             LettuceConnectionProvider provider,
-            long timeout,
+            long timeoutMillis,
             int database) {
         return new LockstepConnection(
                 new ConnectionSelector(
-                        connections(), plain.getShareNativeConnection(), transactionLimit, lockstep::isCluster),
+                        connections(), original.getShareNativeConnection(), transactionLimit, lockstep::isCluster),
                 provider,
-                timeout,
+                timeoutMillis,
                 database,
-                arrival,
-                events,
+                primaryAwaiter,
+                keyEventSetting,
                 lockstep::isCluster,
                 mayBeCluster() ? this::getClusterConnection : null,
                 keyCommandListener);
@@ -221,18 +227,19 @@ public class LockstepConnectionFactory extends FactorySettings {
 
     @Override
     protected StatefulConnection<ByteBuffer, ByteBuffer> getSharedReactiveConnection() {
-        StatefulRedisConnection<ByteBuffer, ByteBuffer> made = reactive;
-        if (made == null) {
+        StatefulRedisConnection<ByteBuffer, ByteBuffer> connection = sharedReactiveConnection;
+        if (connection == null) {
             throw new IllegalStateException("This factory has not been started");
         }
-        return made;
+        return connection;
     }
 
-    private StatefulRedisConnection<ByteBuffer, ByteBuffer> reactive(
+    private StatefulRedisConnection<ByteBuffer, ByteBuffer> newReactiveConnection(
             Function<@Nullable RequestSession, StatefulRedisConnection<ByteBuffer, ByteBuffer>> connections,
-            boolean waits) {
-        ReactiveAcrossSlots across = new ReactiveAcrossSlots(() -> nodes().getReactiveClusterConnection());
-        return new ReactiveCalls(connections, across, waits).connection();
+            boolean blocking) {
+        ReactiveCrossSlotFallback crossSlotFallback =
+                new ReactiveCrossSlotFallback(() -> clusterFactory().getReactiveClusterConnection());
+        return new ReactiveCalls(connections, crossSlotFallback, blocking).connection();
     }
 
     /** Lettuce's own client, for libraries that want one: what they open with it does not go over Lockstep. */
@@ -243,8 +250,8 @@ public class LockstepConnectionFactory extends FactorySettings {
 
     @Override
     public RedisClusterConnection getClusterConnection() {
-        contact.await();
-        return nodes().getClusterConnection();
+        initialConnection.await();
+        return clusterFactory().getClusterConnection();
     }
 
     @Override
@@ -257,44 +264,46 @@ public class LockstepConnectionFactory extends FactorySettings {
      * {@code plain().getReactiveClusterConnection()}. Starts on first use.
      */
     public LettuceConnectionFactory plain() {
-        synchronized (plain) {
-            if (!plain.isRunning()) {
-                plain.afterPropertiesSet();
-                plain.start();
+        synchronized (original) {
+            if (!original.isRunning()) {
+                original.afterPropertiesSet();
+                original.start();
             }
         }
-        return plain;
+        return original;
     }
 
     @Override
     public @Nullable DataAccessException translateExceptionIfPossible(RuntimeException failure) {
-        DataAccessException known = ExceptionTranslation.translate(failure);
-        return known != null ? known : super.translateExceptionIfPossible(failure);
+        DataAccessException translated = ExceptionTranslation.translate(failure);
+        return translated != null ? translated : super.translateExceptionIfPossible(failure);
     }
 
     @Override
     public void destroy() {
         super.destroy();
-        arrival.close();
-        foundCluster.close();
+        primaryAwaiter.close();
+        detectedClusterFactory.close();
         lockstep.close();
     }
 
-    /** Gives Spring Data what it opens by itself: connections for messages, and those of reactive calls that wait. */
+    /** Provides the connections that Spring Data opens itself: for pub/sub, and for reactive blocking commands. */
     private final class Provider implements LettuceConnectionProvider {
 
         private final RedisCodec<?, ?> codec;
-        private final StatefulRedisConnection<?, ?> waiting;
+        private final StatefulRedisConnection<?, ?> blockingConnection;
 
         @SuppressWarnings("unchecked")
         Provider(RedisCodec<?, ?> codec) {
             this.codec = codec;
             if (codec == ByteArrayCodec.INSTANCE) {
-                waiting = shared.patient(codec);
+                blockingConnection = sharedConnections.blocking(codec);
             } else {
                 RedisCodec<ByteBuffer, ByteBuffer> buffers = (RedisCodec<ByteBuffer, ByteBuffer>) codec;
-                waiting = reactive(request -> connections(request).patient(buffers), true);
-                reactive = reactive(request -> connections(request).shared(buffers), false);
+                blockingConnection =
+                        newReactiveConnection(request -> connections(request).blocking(buffers), true);
+                sharedReactiveConnection =
+                        newReactiveConnection(request -> connections(request).shared(buffers), false);
             }
         }
 
@@ -313,7 +322,7 @@ public class LockstepConnectionFactory extends FactorySettings {
                 return CompletableFuture.completedFuture(type)
                         .thenComposeAsync(this::openOrWait, Schedulers.boundedElastic()::schedule);
             }
-            arrival.isSoon(); // so that an application listens before it goes on, if its servers run
+            primaryAwaiter.awaitBriefly(); // if Redis is up, subscribe before startup continues
             return openOrWait(type);
         }
 
@@ -321,7 +330,7 @@ public class LockstepConnectionFactory extends FactorySettings {
             try {
                 return CompletableFuture.completedFuture(getConnection(type));
             } catch (NoPrimaryException notYetFound) {
-                return arrival.whenThere().thenCompose(there -> openOrWait(type));
+                return primaryAwaiter.whenAvailable().thenCompose(ignored -> openOrWait(type));
             } catch (RuntimeException e) {
                 return CompletableFuture.failedFuture(e);
             }
@@ -335,7 +344,7 @@ public class LockstepConnectionFactory extends FactorySettings {
                 return lockstep.pubSub(codec);
             }
             if (type.isAssignableFrom(StatefulRedisConnection.class)) {
-                return waiting;
+                return blockingConnection;
             }
             throw new UnsupportedOperationException("Lockstep has no " + type.getSimpleName()
                     + "; getClusterConnection() and getSentinelConnection() are about single nodes");
@@ -343,7 +352,7 @@ public class LockstepConnectionFactory extends FactorySettings {
 
         @Override
         public CompletableFuture<Void> releaseAsync(StatefulConnection<?, ?> connection) {
-            return connection == waiting // all share it
+            return connection == blockingConnection // all share it
                     ? CompletableFuture.completedFuture(null)
                     : connection.closeAsync();
         }

@@ -16,11 +16,11 @@ import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
- * Whether calls can be sent. It comes from what the client knows, without a command, and waits only for a first connection that is
- * being made. Only factories that do not use Lockstep are sent a command.
+ * The Redis health of an application. It is derived from the client's state without sending a command, and waits only for an initial
+ * connection in progress. Only factories that do not use Lockstep are pinged.
  *
- * @param isUp whether all factories can send calls
- * @param details what is known of each shard, the promises that do not hold, and the {@link ConfigurationReport}, for people
+ * @param isUp whether all factories can send commands
+ * @param details the state of each shard, the guarantees that the endpoint cannot provide, and the {@link ConfigurationReport}
  */
 record LockstepHealth(boolean isUp, Map<String, String> details) {
 
@@ -34,17 +34,17 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
         for (Map.Entry<String, RedisConnectionFactory> entry : factories.entrySet()) {
             if (entry.getValue() instanceof LockstepConnectionFactory factory) {
                 String prefix = factories.size() == 1 ? "" : entry.getKey() + " ";
-                factory.contact().await();
-                String trouble = factory.lockstep().trouble();
+                factory.initialConnection().await();
+                String unavailableReason = factory.lockstep().trouble();
                 Topology topology = factory.lockstep().topology();
                 List<Shard> shards = topology.shards();
-                up &= trouble == null;
-                shards.forEach(shard -> details.put(prefix + shard.name(), text(shard)));
+                up &= unavailableReason == null;
+                shards.forEach(shard -> details.put(prefix + shard.name(), describe(shard)));
                 if (shards.isEmpty()) {
                     details.put(prefix + "primary", "none was found yet");
                 }
-                if (trouble != null) {
-                    details.put(prefix + "trouble", trouble);
+                if (unavailableReason != null) {
+                    details.put(prefix + "trouble", unavailableReason);
                 }
                 String isolation = factory.lockstep().isolation();
                 if (isolation != null) {
@@ -54,14 +54,14 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
                     details.put(prefix + "unkeptPromises", Promise.describe(topology.unkeptPromises()));
                 }
             } else {
-                String problem = problem(entry.getValue());
+                String problem = pingFailure(entry.getValue());
                 up &= problem == null;
                 details.put(
                         factories.size() == 1 ? "server" : entry.getKey(),
                         (problem == null ? "answers" : problem) + ", without Lockstep");
             }
         }
-        beans.getBeanProvider(EffectiveSettings.class).forEach(more -> details.putAll(more.healthDetails()));
+        beans.getBeanProvider(EffectiveSettings.class).forEach(settings -> details.putAll(settings.healthDetails()));
         beans.getBean(ConfigurationReport.class)
                 .entries()
                 .forEach((subject, text) -> details.merge(subject, text, ConfigurationReport::join));
@@ -69,9 +69,10 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
     }
 
     /** Why a factory that does not use Lockstep gets no reply; null if it gets one. */
-    private static @Nullable String problem(RedisConnectionFactory factory) {
+    private static @Nullable String pingFailure(RedisConnectionFactory factory) {
         try (RedisConnection connection = factory.getConnection()) {
-            if (connection instanceof RedisClusterConnection cluster) { // as Spring Boot asks: one node may be away
+            // as Spring Boot does, since one node may be down
+            if (connection instanceof RedisClusterConnection cluster) {
                 String state = cluster.clusterGetClusterInfo().getState();
                 return "ok".equals(state) ? null : "cluster_state is " + state;
             }
@@ -82,18 +83,19 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
         }
     }
 
-    private static String text(Shard shard) {
+    private static String describe(Shard shard) {
         Node primary = shard.primary();
         long reachable = shard.replicas().stream().filter(Node::reachable).count();
+        // Hidden replicas are unreachable from here, but in sync with their primary.
         long hidden = shard.replicas().stream()
                 .filter(replica -> !replica.reachable() && shard.hasInStep(replica))
                 .count();
-        return (primary == null ? "no primary" : text(primary))
+        return (primary == null ? "no primary" : describe(primary))
                 + ", " + reachable + " of " + (shard.replicas().size() - hidden) + " replicas reachable"
                 + (hidden == 0 ? "" : ", " + hidden + " hidden and in step");
     }
 
-    private static String text(Node primary) {
+    private static String describe(Node primary) {
         String name = "primary " + primary.address();
         if (!primary.reachable()) {
             return name + " (" + primary.problem() + ")";

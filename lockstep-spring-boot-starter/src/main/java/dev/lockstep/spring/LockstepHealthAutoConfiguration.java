@@ -28,19 +28,19 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 public class LockstepHealthAutoConfiguration {
 
     /** Names of beans by which an application brings its own indicator, as with Spring Boot alone. */
-    private static final String OWN = "redisHealthIndicator";
+    private static final String INDICATOR_BEAN = "redisHealthIndicator";
 
-    private static final String OWN_OF_SEVERAL = "redisHealthContributor";
+    private static final String CONTRIBUTOR_BEAN = "redisHealthContributor";
 
-    private static final String OF_BOOT_4 = "org.springframework.boot.health.contributor.HealthIndicator";
+    private static final String BOOT_4_INDICATOR_CLASS = "org.springframework.boot.health.contributor.HealthIndicator";
 
     /** The indicator with the types of Spring Boot 4. */
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = OF_BOOT_4)
+    @ConditionalOnClass(name = BOOT_4_INDICATOR_CLASS)
     static class Boot4 {
 
         @Bean
-        @ConditionalOnMissingBean(name = {OWN, OWN_OF_SEVERAL})
+        @ConditionalOnMissingBean(name = {INDICATOR_BEAN, CONTRIBUTOR_BEAN})
         org.springframework.boot.health.contributor.HealthIndicator redisHealthIndicator(ListableBeanFactory beans) {
             return () -> {
                 LockstepHealth health = LockstepHealth.of(beans);
@@ -54,11 +54,11 @@ public class LockstepHealthAutoConfiguration {
     /** The indicator with the types of Spring Boot 3. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
-    @ConditionalOnMissingClass(OF_BOOT_4)
+    @ConditionalOnMissingClass(BOOT_4_INDICATOR_CLASS)
     static class Boot3 {
 
         @Bean
-        @ConditionalOnMissingBean(name = {OWN, OWN_OF_SEVERAL})
+        @ConditionalOnMissingBean(name = {INDICATOR_BEAN, CONTRIBUTOR_BEAN})
         org.springframework.boot.actuate.health.HealthIndicator redisHealthIndicator(ListableBeanFactory beans) {
             return () -> {
                 LockstepHealth health = LockstepHealth.of(beans);

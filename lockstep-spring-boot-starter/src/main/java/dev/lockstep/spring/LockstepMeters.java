@@ -12,7 +12,7 @@ import java.util.function.ToLongFunction;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
-/** What Lockstep counts, as meters {@code lockstep.*}; of all factories together, if there are several. */
+/** Publishes the client's statistics as {@code lockstep.*} meters, summed over all connection factories. */
 final class LockstepMeters implements MeterBinder {
 
     private final ObjectProvider<RedisConnectionFactory> factories;
@@ -55,17 +55,17 @@ final class LockstepMeters implements MeterBinder {
 
     private record Counters(MeterRegistry registry, List<LockstepStats> stats) {
 
-        void add(String name, ToLongFunction<LockstepStats> value, String what) {
-            add(name, Tags.empty(), value, what);
+        void add(String name, ToLongFunction<LockstepStats> value, String description) {
+            add(name, Tags.empty(), value, description);
         }
 
-        void add(String name, Tags tags, ToLongFunction<LockstepStats> value, String what) {
+        void add(String name, Tags tags, ToLongFunction<LockstepStats> value, String description) {
             FunctionCounter.builder(
                             "lockstep." + name,
                             stats.get(0), // Micrometer refers to it weakly, so it must live as long as the client
                             first -> stats.stream().mapToLong(value).sum())
                     .tags(tags)
-                    .description(what)
+                    .description(description)
                     .register(registry);
         }
     }

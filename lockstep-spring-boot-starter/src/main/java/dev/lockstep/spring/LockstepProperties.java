@@ -46,15 +46,15 @@ public record LockstepProperties(
     }
 
     /** Names the wrong property: the client's settings have other names, and Spring has a timeout, too. */
-    private static void checkPositive(String name, @Nullable Duration given) {
-        if (given != null && (given.isZero() || given.isNegative())) {
+    private static void checkPositive(String name, @Nullable Duration value) {
+        if (value != null && (value.isZero() || value.isNegative())) {
             throw new IllegalArgumentException(
-                    "lockstep." + name + " is " + given.toMillis() + " ms; expected more than zero");
+                    "lockstep." + name + " is " + value.toMillis() + " ms; expected more than zero");
         }
     }
 
     /**
-     * Which servers answer reads.
+     * Which servers answer reads. A replica qualifies only if it has everything that the session has written or read.
      *
      * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
      */
@@ -70,7 +70,7 @@ public record LockstepProperties(
     }
 
     /**
-     * How the token of what a user has seen travels.
+     * How the session token, which records the replication positions that a user has seen, is sent with HTTP requests.
      *
      * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
      */
@@ -98,7 +98,7 @@ public record LockstepProperties(
             policy(replicas.strip()); // validates the value
         }
 
-        boolean isAsked() {
+        boolean isEnabled() {
             return !replicas.strip().matches("0+");
         }
 

@@ -16,13 +16,16 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.http.server.reactive.HttpHandlerDecoratorFactory;
 import org.springframework.web.server.adapter.ForwardedHeaderTransformer;
 
-/** Passes what a user has seen from one process to the next: {@code lockstep.session.propagation}. */
+/**
+ * Auto-configuration for read-your-writes across processes: with {@code lockstep.session.propagation}, a cookie or header carries the
+ * replication positions that a user has seen.
+ */
 @AutoConfiguration(after = LockstepAutoConfiguration.class)
 @ConditionalOnBean(FactoryReplacer.class)
 public class LockstepSessionAutoConfiguration {
 
-    /** Whether the application asks for it: no library should set cookies by itself. */
-    static final class Propagated implements Condition {
+    /** Opt-in, since a library should not set cookies unasked. */
+    static final class PropagationEnabled implements Condition {
 
         @Override
         public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
@@ -33,7 +36,7 @@ public class LockstepSessionAutoConfiguration {
 
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.SERVLET)
-    @Conditional(Propagated.class)
+    @Conditional(PropagationEnabled.class)
     static class Servlets {
 
         @Bean
@@ -44,7 +47,7 @@ public class LockstepSessionAutoConfiguration {
 
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.REACTIVE)
-    @Conditional(Propagated.class)
+    @Conditional(PropagationEnabled.class)
     static class WebFlux {
 
         @Bean
@@ -63,13 +66,16 @@ public class LockstepSessionAutoConfiguration {
     /** For threads that the application passes its context to, Reactor's among them: {@code spring.reactor.context-propagation=auto}. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(ContextRegistry.class)
-    @Conditional(Propagated.class)
+    @Conditional(PropagationEnabled.class)
     static class OtherThreads {
 
         OtherThreads() {
             ContextRegistry.getInstance()
                     .registerThreadLocalAccessor(
-                            RequestSession.KEY, RequestSession::current, RequestSession::enter, RequestSession::leave);
+                            RequestSession.KEY,
+                            RequestSession::current,
+                            RequestSession::bindToThread,
+                            RequestSession::unbindFromThread);
         }
     }
 }

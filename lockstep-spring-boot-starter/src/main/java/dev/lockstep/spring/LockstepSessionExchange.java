@@ -8,7 +8,13 @@ import org.springframework.web.reactive.function.client.ExchangeFunction;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
-/** The same as {@link LockstepSessionInterceptor}, for a {@code WebClient}. */
+/**
+ * A {@code WebClient} filter that extends read-your-writes to a called service. It sends the current request's session token (the
+ * replication positions that it has seen), and merges the token of the response. Use it only for your own services, which need
+ * {@code lockstep.session.propagation=header}.
+ *
+ * @see LockstepSessionInterceptor
+ */
 public final class LockstepSessionExchange implements ExchangeFilterFunction {
 
     /** Creates the filter; one instance serves all clients. */
@@ -16,9 +22,9 @@ public final class LockstepSessionExchange implements ExchangeFilterFunction {
 
     @Override
     public Mono<ClientResponse> filter(ClientRequest request, ExchangeFunction next) {
-        @Nullable RequestSession ofThread = RequestSession.current();
+        @Nullable RequestSession threadSession = RequestSession.current();
         return Mono.deferContextual(context -> {
-            @Nullable RequestSession session = context.getOrDefault(RequestSession.KEY, ofThread);
+            @Nullable RequestSession session = context.getOrDefault(RequestSession.KEY, threadSession);
             return session == null ? next.exchange(request) : exchange(session, request, next);
         });
     }
@@ -31,7 +37,7 @@ public final class LockstepSessionExchange implements ExchangeFilterFunction {
                         .build())
                 .defaultIfEmpty(request)
                 .flatMap(sent -> next.exchange(sent)
-                        .doOnNext(response -> session.take(
+                        .doOnNext(response -> session.mergeResponseToken(
                                 sent.headers().getFirst(RequestSession.HEADER),
                                 response.headers().asHttpHeaders().getFirst(RequestSession.HEADER))));
     }

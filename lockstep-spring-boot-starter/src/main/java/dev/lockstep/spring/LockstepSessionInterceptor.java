@@ -7,11 +7,10 @@ import org.springframework.http.client.ClientHttpRequestInterceptor;
 import org.springframework.http.client.ClientHttpResponse;
 
 /**
- * Lets a service of your own see what the present request has seen, and the request what that service writes: for a {@code
- * RestClient} or {@code RestTemplate}.
+ * A {@code RestClient} or {@code RestTemplate} interceptor that extends read-your-writes to a called service. It sends the current
+ * request's session token (the replication positions that it has seen), and merges the token of the response.
  *
- * <p>The service needs {@code lockstep.session.propagation=header}. Do not use it for third-party services, which should not see
- * the token.
+ * <p>The service needs {@code lockstep.session.propagation=header}. Do not use it for third-party services, which should not see the token.
  */
 public final class LockstepSessionInterceptor implements ClientHttpRequestInterceptor {
 
@@ -30,7 +29,7 @@ public final class LockstepSessionInterceptor implements ClientHttpRequestInterc
             request.getHeaders().set(RequestSession.HEADER, token);
         }
         ClientHttpResponse response = execution.execute(request, body);
-        session.take(token, response.getHeaders().getFirst(RequestSession.HEADER));
+        session.mergeResponseToken(token, response.getHeaders().getFirst(RequestSession.HEADER));
         return response;
     }
 }

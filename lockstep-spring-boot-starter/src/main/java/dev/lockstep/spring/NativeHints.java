@@ -17,10 +17,10 @@ import org.springframework.data.redis.connection.RedisZSetCommands;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
-/** What this package does by reflection, for native images: the interfaces that it proxies, and one field. */
+/** Registers this package's dynamic proxies and reflective access for native images. */
 final class NativeHints implements RuntimeHintsRegistrar {
 
-    private static final List<Class<?>> STOOD_IN_FOR = List.of(
+    private static final List<Class<?>> PROXIED_INTERFACES = List.of(
             StatefulRedisConnection.class,
             LettuceClientConfiguration.class,
             RedisReactiveCommands.class,
@@ -34,7 +34,7 @@ final class NativeHints implements RuntimeHintsRegistrar {
 
     @Override
     public void registerHints(RuntimeHints hints, @Nullable ClassLoader loader) {
-        for (Class<?> type : STOOD_IN_FOR) {
+        for (Class<?> type : PROXIED_INTERFACES) {
             hints.proxies().registerJdkProxy(type);
             hints.reflection().registerType(type, MemberCategory.INVOKE_PUBLIC_METHODS);
         }

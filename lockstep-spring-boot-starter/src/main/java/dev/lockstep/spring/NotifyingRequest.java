@@ -16,139 +16,139 @@ import org.jspecify.annotations.Nullable;
 /** A request that runs a callback before its asynchronous completion, which sends the headers outside all filters. */
 final class NotifyingRequest extends HttpServletRequestWrapper {
 
-    private final Runnable notice;
-    private @Nullable Context context;
+    private final Runnable beforeCommit;
+    private @Nullable NotifyingContext context;
 
-    NotifyingRequest(HttpServletRequest request, Runnable notice) {
+    NotifyingRequest(HttpServletRequest request, Runnable beforeCommit) {
         super(request);
-        this.notice = notice;
+        this.beforeCommit = beforeCommit;
     }
 
     @Override
     public AsyncContext startAsync() {
-        return noticed(super.startAsync());
+        return wrap(super.startAsync());
     }
 
     @Override
     public AsyncContext startAsync(ServletRequest request, ServletResponse response) {
-        return noticed(super.startAsync(request, response));
+        return wrap(super.startAsync(request, response));
     }
 
     @Override
     public @Nullable AsyncContext getAsyncContext() {
-        AsyncContext given = super.getAsyncContext();
-        return given == null ? null : noticed(given); // MockMvc has none until it is started
+        AsyncContext unwrapped = super.getAsyncContext();
+        return unwrapped == null ? null : wrap(unwrapped); // MockMvc has none until it is started
     }
 
     /** Reuses the wrapper: applications keep contexts in collections, and remove the one that an event names. */
-    private synchronized AsyncContext noticed(AsyncContext given) {
-        if (context == null || !context.to.equals(given)) {
-            context = new Context(given);
+    private synchronized AsyncContext wrap(AsyncContext unwrapped) {
+        if (context == null || !context.delegate.equals(unwrapped)) {
+            context = new NotifyingContext(unwrapped);
         }
         return context;
     }
 
-    private final class Context implements AsyncContext {
+    private final class NotifyingContext implements AsyncContext {
 
-        private final AsyncContext to;
-        private @Nullable NotifyingResponse original;
+        private final AsyncContext delegate;
+        private @Nullable NotifyingResponse wrappedResponse;
 
-        Context(AsyncContext to) {
-            this.to = to;
+        NotifyingContext(AsyncContext delegate) {
+            this.delegate = delegate;
         }
 
         @Override
         public void complete() {
             try {
-                to.getResponse(); // fails after the request's end, when the response may serve another one
-                notice.run();
+                delegate.getResponse(); // fails after the request's end, when the response may serve another one
+                beforeCommit.run();
             } catch (IllegalStateException ended) {
                 // The container decides whether it is an error to complete it now.
             }
-            to.complete();
+            delegate.complete();
         }
 
         @Override
         public ServletResponse getResponse() {
-            ServletResponse given = to.getResponse();
-            if (!to.hasOriginalRequestAndResponse()) {
-                return given;
+            ServletResponse unwrapped = delegate.getResponse();
+            if (!delegate.hasOriginalRequestAndResponse()) {
+                return unwrapped;
             }
             synchronized (this) {
-                if (original == null) {
-                    original = new NotifyingResponse((HttpServletResponse) given, notice);
+                if (wrappedResponse == null) {
+                    wrappedResponse = new NotifyingResponse((HttpServletResponse) unwrapped, beforeCommit);
                 }
-                return original;
+                return wrappedResponse;
             }
         }
 
         @Override
         public void addListener(AsyncListener listener) {
-            to.addListener(new Listener(listener));
+            delegate.addListener(new WrappingListener(listener));
         }
 
         @Override
         public void addListener(AsyncListener listener, ServletRequest request, ServletResponse response) {
-            to.addListener(new Listener(listener), request, response);
+            delegate.addListener(new WrappingListener(listener), request, response);
         }
 
         @Override
         public <T extends AsyncListener> T createListener(Class<T> type) throws ServletException {
-            return to.createListener(type);
+            return delegate.createListener(type);
         }
 
         @Override
         public ServletRequest getRequest() {
-            return to.getRequest();
+            return delegate.getRequest();
         }
 
         @Override
         public boolean hasOriginalRequestAndResponse() {
-            return to.hasOriginalRequestAndResponse();
+            return delegate.hasOriginalRequestAndResponse();
         }
 
         @Override
         public void dispatch() {
-            to.dispatch();
+            delegate.dispatch();
         }
 
         @Override
         public void dispatch(String path) {
-            to.dispatch(path);
+            delegate.dispatch(path);
         }
 
         @Override
         public void dispatch(ServletContext servlets, String path) {
-            to.dispatch(servlets, path);
+            delegate.dispatch(servlets, path);
         }
 
         @Override
         public void start(Runnable task) {
-            to.start(task);
+            delegate.start(task);
         }
 
         @Override
         public void setTimeout(long millis) {
-            to.setTimeout(millis);
+            delegate.setTimeout(millis);
         }
 
         @Override
         public long getTimeout() {
-            return to.getTimeout();
+            return delegate.getTimeout();
         }
     }
 
-    private final class Listener implements AsyncListener {
+    private final class WrappingListener implements AsyncListener {
 
-        private final AsyncListener to;
+        private final AsyncListener delegate;
 
-        Listener(AsyncListener to) {
-            this.to = to;
+        WrappingListener(AsyncListener delegate) {
+            this.delegate = delegate;
         }
 
-        private AsyncEvent own(AsyncEvent event) {
+        private AsyncEvent wrapEvent(AsyncEvent event) {
             return new AsyncEvent(
-                    noticed(event.getAsyncContext()),
+                    wrap(event.getAsyncContext()),
                     event.getSuppliedRequest(),
                     event.getSuppliedResponse(),
                     event.getThrowable());
@@ -156,22 +156,22 @@ final class NotifyingRequest extends HttpServletRequestWrapper {
 
         @Override
         public void onComplete(AsyncEvent event) throws IOException {
-            to.onComplete(own(event));
+            delegate.onComplete(wrapEvent(event));
         }
 
         @Override
         public void onTimeout(AsyncEvent event) throws IOException {
-            to.onTimeout(own(event));
+            delegate.onTimeout(wrapEvent(event));
         }
 
         @Override
         public void onError(AsyncEvent event) throws IOException {
-            to.onError(own(event));
+            delegate.onError(wrapEvent(event));
         }
 
         @Override
         public void onStartAsync(AsyncEvent event) throws IOException {
-            to.onStartAsync(own(event));
+            delegate.onStartAsync(wrapEvent(event));
         }
     }
 }

@@ -13,44 +13,45 @@ import org.springframework.util.ReflectionUtils;
 
 /** A response that runs a callback before its headers are sent, while headers can still be added. */
 final class NotifyingResponse extends HttpServletResponseWrapper {
-    /* Headers go out with the first flush, when the buffer is full, or when as much was written as was announced. The callback
-     * is cheap, and may run more often than that. */
+    /* Headers are sent on the first flush, when the buffer is full, or when Content-Length is reached. The callback is cheap, and may run
+     * more often than that. */
 
-    private static final int MOST_BYTES_OF_A_CHARACTER = 3;
+    private static final int MAX_BYTES_PER_CHAR = 3;
 
-    private final Runnable notice;
-    private long announced = Long.MAX_VALUE;
-    private long written;
+    private final Runnable beforeCommit;
+    private long contentLength = Long.MAX_VALUE;
+    private long writtenBytes;
     private @Nullable ServletOutputStream stream;
     private @Nullable PrintWriter writer;
 
-    NotifyingResponse(HttpServletResponse response, Runnable notice) {
+    NotifyingResponse(HttpServletResponse response, Runnable beforeCommit) {
         super(response);
-        this.notice = notice;
+        this.beforeCommit = beforeCommit;
     }
 
     private void beforeWriting(long bytes) {
         // An outer filter or an earlier dispatch may have set a length. Jetty does not buffer large writes.
-        boolean mayCommit = written == 0 || bytes >= getBufferSize() / 4;
-        written += bytes;
-        if (mayCommit || written >= announced || written >= getBufferSize()) {
-            notice.run();
+        boolean mayCommit = writtenBytes == 0 || bytes >= getBufferSize() / 4;
+        writtenBytes += bytes;
+        if (mayCommit || writtenBytes >= contentLength || writtenBytes >= getBufferSize()) {
+            beforeCommit.run();
         }
     }
 
-    private void announce(long length) {
-        announced = length < 0 ? Long.MAX_VALUE : length;
-        if (written >= announced) {
-            notice.run();
+    private void onContentLength(long length) {
+        contentLength = length < 0 ? Long.MAX_VALUE : length;
+        if (writtenBytes >= contentLength) {
+            beforeCommit.run();
         }
     }
 
     private void beforeHeader(String name, @Nullable Object value) {
         if (HttpHeaders.CONTENT_LENGTH.equalsIgnoreCase(name)) {
             try {
-                announce(value == null ? -1 : Long.parseLong(value.toString().strip()));
+                onContentLength(
+                        value == null ? -1 : Long.parseLong(value.toString().strip()));
             } catch (NumberFormatException e) {
-                announce(0); // the container decides what it means, so any write may be the last
+                onContentLength(0); // the container decides what it means, so any write may be the last
             }
         }
     }
@@ -82,39 +83,39 @@ final class NotifyingResponse extends HttpServletResponseWrapper {
     @Override
     public void reset() {
         super.reset();
-        announced = Long.MAX_VALUE;
-        written = 0;
+        contentLength = Long.MAX_VALUE;
+        writtenBytes = 0;
         stream = null;
         writer = null;
     }
 
     @Override
     public void setContentLength(int length) {
-        announce(length);
+        onContentLength(length);
         super.setContentLength(length);
     }
 
     @Override
     public void setContentLengthLong(long length) {
-        announce(length);
+        onContentLength(length);
         super.setContentLengthLong(length);
     }
 
     @Override
     public void sendError(int status) throws IOException {
-        notice.run();
+        beforeCommit.run();
         super.sendError(status);
     }
 
     @Override
     public void sendError(int status, String message) throws IOException {
-        notice.run();
+        beforeCommit.run();
         super.sendError(status, message);
     }
 
     @Override
     public void sendRedirect(String location) throws IOException {
-        notice.run();
+        beforeCommit.run();
         super.sendRedirect(location);
     }
 
@@ -134,7 +135,7 @@ final class NotifyingResponse extends HttpServletResponseWrapper {
     }
 
     private void redirect(String location, int status, boolean clearBuffer) throws IOException {
-        notice.run();
+        beforeCommit.run();
         try {
             HttpServletResponse.class
                     .getMethod("sendRedirect", String.class, int.class, boolean.class)
@@ -149,14 +150,14 @@ final class NotifyingResponse extends HttpServletResponseWrapper {
 
     @Override
     public void flushBuffer() throws IOException {
-        notice.run();
+        beforeCommit.run();
         super.flushBuffer();
     }
 
     @Override
     public ServletOutputStream getOutputStream() throws IOException {
         if (stream == null) {
-            stream = new NoticedStream(super.getOutputStream());
+            stream = new NotifyingStream(super.getOutputStream());
         }
         return stream;
     }
@@ -164,93 +165,93 @@ final class NotifyingResponse extends HttpServletResponseWrapper {
     @Override
     public PrintWriter getWriter() throws IOException {
         if (writer == null) {
-            PrintWriter to = super.getWriter();
-            writer = new PrintWriter(new NoticedWriter(to)) {
+            PrintWriter delegate = super.getWriter();
+            writer = new PrintWriter(new NotifyingWriter(delegate)) {
                 /** Only the container's writer knows that the client has gone. */
                 @Override
                 public boolean checkError() {
-                    return super.checkError() || to.checkError();
+                    return super.checkError() || delegate.checkError();
                 }
             };
         }
         return writer;
     }
 
-    private final class NoticedStream extends ServletOutputStream {
+    private final class NotifyingStream extends ServletOutputStream {
 
-        private final ServletOutputStream to;
+        private final ServletOutputStream delegate;
 
-        NoticedStream(ServletOutputStream to) {
-            this.to = to;
+        NotifyingStream(ServletOutputStream delegate) {
+            this.delegate = delegate;
         }
 
         @Override
         public boolean isReady() {
-            return to.isReady();
+            return delegate.isReady();
         }
 
         @Override
         public void setWriteListener(WriteListener listener) {
-            to.setWriteListener(listener);
+            delegate.setWriteListener(listener);
         }
 
         @Override
         public void write(int octet) throws IOException {
             beforeWriting(1);
-            to.write(octet);
+            delegate.write(octet);
         }
 
         /** Containers differ in how they encode it. */
         @Override
         public void print(@Nullable String text) throws IOException {
-            beforeWriting((long) String.valueOf(text).length() * MOST_BYTES_OF_A_CHARACTER);
-            to.print(text);
+            beforeWriting((long) String.valueOf(text).length() * MAX_BYTES_PER_CHAR);
+            delegate.print(text);
         }
 
         /** Servlet 6.1 writes a ByteBuffer by this method, too. */
         @Override
         public void write(byte[] bytes, int from, int length) throws IOException {
             beforeWriting(length);
-            to.write(bytes, from, length);
+            delegate.write(bytes, from, length);
         }
 
         @Override
         public void flush() throws IOException {
-            notice.run();
-            to.flush();
+            beforeCommit.run();
+            delegate.flush();
         }
 
         @Override
         public void close() throws IOException {
-            notice.run();
-            to.close();
+            beforeCommit.run();
+            delegate.close();
         }
     }
 
-    private final class NoticedWriter extends Writer {
+    private final class NotifyingWriter extends Writer {
 
-        private final PrintWriter to;
+        private final PrintWriter delegate;
 
-        NoticedWriter(PrintWriter to) {
-            this.to = to;
+        NotifyingWriter(PrintWriter delegate) {
+            this.delegate = delegate;
         }
 
         @Override
         public void write(char[] text, int from, int length) {
-            beforeWriting((long) length * MOST_BYTES_OF_A_CHARACTER);
-            to.write(text, from, length);
+            beforeWriting((long) length * MAX_BYTES_PER_CHAR);
+            delegate.write(text, from, length);
         }
 
         @Override
         public void flush() {
-            notice.run();
-            to.flush();
+            beforeCommit.run();
+            delegate.flush();
         }
 
         @Override
         public void close() {
-            notice.run();
-            to.close();
+            beforeCommit.run();
+            delegate.close();
         }
     }
 }

@@ -9,26 +9,26 @@ import org.springframework.data.redis.core.ScanOptions;
 /** Reports calls of Spring Data's key and string commands to a listener. */
 record ObservedCommands(Object target, KeyCommandListener listener) implements InterfaceProxy {
 
-    private static final Set<String> DELETING = Set.of("del", "delex", "unlink", "getDel");
-    private static final Set<String> ACCESSING =
+    private static final Set<String> DELETE_METHODS = Set.of("del", "delex", "unlink", "getDel");
+    private static final Set<String> ACCESS_METHODS =
             Set.of("exists", "getEx", "expire", "pExpire", "expireAt", "pExpireAt", "applyExpiration");
 
     @Override
     public @Nullable Object call(Method method, @Nullable Object @Nullable [] arguments) throws Throwable {
         String name = method.getName();
-        Object first = arguments == null ? null : arguments[0];
+        Object firstArgument = arguments == null ? null : arguments[0];
         try {
-            Object result = InterfaceProxy.pass(target, method, arguments);
-            Object operand = first instanceof ScanOptions options ? options.getBytePattern() : first;
+            Object result = InterfaceProxy.invokeOn(target, method, arguments);
+            Object operand = firstArgument instanceof ScanOptions options ? options.getBytePattern() : firstArgument;
             if ((name.equals("keys") || name.equals("scan")) && operand instanceof byte[] pattern) {
                 listener.onSearch(pattern);
             }
             return result;
         } finally {
-            if (DELETING.contains(name)) {
-                listener.onDelete(keys(first));
-            } else if (ACCESSING.contains(name)) {
-                listener.onAccess(keys(first));
+            if (DELETE_METHODS.contains(name)) {
+                listener.onDelete(keys(firstArgument));
+            } else if (ACCESS_METHODS.contains(name)) {
+                listener.onAccess(keys(firstArgument));
             }
         }
     }

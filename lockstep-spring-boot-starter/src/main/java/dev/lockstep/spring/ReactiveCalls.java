@@ -13,68 +13,69 @@ import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
 
 /**
- * The reactive counterpart of {@link LockstepConnection}. A call belongs to the request in its subscriber's Reactor context, or else to
- * the request of the thread.
+ * Builds the connection proxy for Spring Data's reactive commands. Each command runs in the session of its HTTP request, taken from the
+ * subscriber's Reactor context or else from the thread. Lockstep's exceptions are translated.
  *
- * @param connections those of a request, or the shared ones for null
- * @param across for commands on keys of several slots, which only a cluster refuses
- * @param waits whether they may wait in the server
+ * @param connections returns the connection of a request, or the shared one for null
+ * @param blocking whether the commands may block in the server, like BLPOP
  */
 record ReactiveCalls(
         Function<@Nullable RequestSession, StatefulRedisConnection<ByteBuffer, ByteBuffer>> connections,
-        ReactiveAcrossSlots across,
-        boolean waits) {
-    /* Spring Data's reactive connection cannot be extended from outside, so all of it happens one level below. */
+        ReactiveCrossSlotFallback crossSlotFallback,
+        boolean blocking) {
+    /* Spring Data's reactive connection cannot be subclassed, so this proxies the Lettuce connection below it. */
 
     /** A connection without state, which all requests share. */
     @SuppressWarnings("unchecked")
     StatefulRedisConnection<ByteBuffer, ByteBuffer> connection() {
-        Object commands = InterfaceProxy.of(RedisReactiveCommands.class, this::subscribed);
+        Object commands = InterfaceProxy.of(RedisReactiveCommands.class, this::deferUntilSubscribed);
         return InterfaceProxy.of(
                 StatefulRedisConnection.class,
                 (method, arguments) -> method.getName().equals("reactive")
                         ? commands
-                        : InterfaceProxy.pass(connections.apply(null), method, arguments));
+                        : InterfaceProxy.invokeOn(connections.apply(null), method, arguments));
     }
 
-    private @Nullable Object subscribed(Method method, @Nullable Object @Nullable [] arguments) throws Throwable {
+    private @Nullable Object deferUntilSubscribed(Method method, @Nullable Object @Nullable [] arguments)
+            throws Throwable {
         if (method.getReturnType() == Mono.class) {
             return Mono.deferContextual(context -> (Mono<?>) call(context, method, arguments))
-                    .onErrorResume(failure -> Mono.from(after(failure, method, arguments)));
+                    .onErrorResume(failure -> Mono.from(recover(failure, method, arguments)));
         }
         if (method.getReturnType() == Flux.class) {
             return Flux.deferContextual(context -> call(context, method, arguments))
-                    .onErrorResume(failure -> after(failure, method, arguments));
+                    .onErrorResume(failure -> recover(failure, method, arguments));
         }
-        return InterfaceProxy.pass(connections.apply(null).reactive(), method, arguments);
+        return InterfaceProxy.invokeOn(connections.apply(null).reactive(), method, arguments);
     }
 
     private Publisher<?> call(ContextView context, Method method, @Nullable Object @Nullable [] arguments) {
-        RequestSession ofContext = context.getOrDefault(RequestSession.KEY, null);
-        RequestSession request = ofContext != null ? ofContext : RequestSession.current();
-        Publisher<?> answer;
+        RequestSession contextSession = context.getOrDefault(RequestSession.KEY, null);
+        RequestSession request = contextSession != null ? contextSession : RequestSession.current();
+        Publisher<?> reply;
         try {
-            answer = (Publisher<?>)
-                    InterfaceProxy.pass(connections.apply(request).reactive(), method, arguments);
+            reply = (Publisher<?>)
+                    InterfaceProxy.invokeOn(connections.apply(request).reactive(), method, arguments);
         } catch (RuntimeException | Error e) {
             throw e;
         } catch (Throwable e) {
             throw new IllegalStateException(e);
         }
-        // Without the request's context nobody may be waiting for it: a cache changes its entries like that.
-        return ofContext != null || request == null || waits ? answer : request.noted(answer);
+        // Without the request's context, the call may be fire-and-forget, as cache updates are. The response must wait
+        // for it.
+        return contextSession != null || request == null || blocking ? reply : request.trackPending(reply);
     }
 
-    @SuppressWarnings("unchecked") // what comes in place of an answer has its type
-    private <T> Publisher<T> after(Throwable failure, Method method, @Nullable Object @Nullable [] arguments) {
-        if (waits && method.getName().startsWith("xread") && BlockingStreamReads.waitedInVain(failure)) {
+    @SuppressWarnings("unchecked") // a fallback has the type of the reply
+    private <T> Publisher<T> recover(Throwable failure, Method method, @Nullable Object @Nullable [] arguments) {
+        if (blocking && method.getName().startsWith("xread") && BlockingStreamReads.isOutage(failure)) {
             return Flux.empty();
         }
-        Publisher<?> composed = across.instead(failure, method, arguments);
-        if (composed != null) {
-            return (Publisher<T>) composed;
+        Publisher<?> fallback = crossSlotFallback.fallbackFor(failure, method, arguments);
+        if (fallback != null) {
+            return (Publisher<T>) fallback;
         }
-        DataAccessException known = ExceptionTranslation.translate(failure);
-        return Flux.error(known != null ? known : failure);
+        DataAccessException translated = ExceptionTranslation.translate(failure);
+        return Flux.error(translated != null ? translated : failure);
     }
 }

@@ -33,20 +33,20 @@ class RedissonConfiguration {
     /** Spring does not offer a bean to itself, so the parameter is Redisson's factory. {@link FactoryReplacer} replaces the result. */
     @Bean(BEAN)
     @Primary
-    @Conditional(Requested.class)
+    @Conditional(ReplacementEnabled.class)
     LettuceConnectionFactory primaryConnectionFactory(
             RedisConnectionFactory redisson, ObjectProvider<ClientResources> resources) {
         return new RedissonSettings(redisson).toLettuce(resources.getIfUnique());
     }
 
     /** The default of {@code lockstep.timeout} for the added factory. */
-    static Duration callTimeout(ListableBeanFactory beans, Duration forFailover) {
+    static Duration callTimeout(ListableBeanFactory beans, Duration failoverTimeout) {
         return Stream.of(beans.getBeanNamesForType(RedisConnectionFactory.class, true, false))
                 .filter(name -> isRedisson(beans.getType(name, false)))
                 .findFirst()
                 .map(name -> new RedissonSettings(beans.getBean(name, RedisConnectionFactory.class))
-                        .callTimeout(forFailover))
-                .orElse(forFailover);
+                        .callTimeout(failoverTimeout))
+                .orElse(failoverTimeout);
     }
 
     static boolean isRedisson(@Nullable Class<?> factory) {
@@ -69,7 +69,7 @@ class RedissonConfiguration {
                         && beans.getBeanDefinition(names[0]).isPrimary());
     }
 
-    static final class Requested implements Condition {
+    static final class ReplacementEnabled implements Condition {
 
         @Override
         public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {

@@ -45,17 +45,17 @@ final class RedissonSettings {
     private static final int RETRY_INTERVAL_MILLIS = 1500;
 
     private final Object config;
-    private final Object servers;
+    private final Object serversConfig;
 
     RedissonSettings(RedisConnectionFactory factory) {
         Object target = Objects.requireNonNullElse(AopProxyUtils.getSingletonTarget(factory), factory);
         config = Optional.ofNullable(new DirectFieldAccessor(target).getPropertyValue("redisson"))
-                .flatMap(client -> call(client, "getConfig"))
+                .flatMap(client -> invokeGetter(client, "getConfig"))
                 .orElseThrow(() -> unsupported("client, which has no configuration"));
         // In Redisson's order of precedence.
-        servers = Stream.of(
+        serversConfig = Stream.of(
                         "MasterSlaveServers", "SingleServer", "SentinelServers", "ClusterServers", "ReplicatedServers")
-                .flatMap(mode -> call(config, "get" + mode + "Config").stream())
+                .flatMap(mode -> invokeGetter(config, "get" + mode + "Config").stream())
                 .findFirst()
                 .orElseThrow(() -> unsupported("connection mode"));
     }
@@ -100,18 +100,19 @@ final class RedissonSettings {
         }
         client.clientOptions(
                 redis instanceof RedisClusterConfiguration
-                        ? ClusterFactory.forCluster(options.build())
+                        ? LazyClusterFactory.forCluster(options.build())
                         : options.build());
         return new LettuceConnectionFactory(redis, client.build());
     }
 
-    /** About as long as Redisson tries a call, but at least {@code forFailover} if another server can take over. */
-    Duration callTimeout(Duration forFailover) {
-        long retries = get("getRetryAttempts", Integer.class).orElse(0).longValue()
+    /** About as long as Redisson retries a call, but at least {@code failoverTimeout} if another server can take over. */
+    Duration callTimeout(Duration failoverTimeout) {
+        long retryMillis = get("getRetryAttempts", Integer.class).orElse(0).longValue()
                 * get("getRetryInterval", Integer.class).orElse(RETRY_INTERVAL_MILLIS);
-        long own = Math.max(get("getTimeout", Integer.class).orElse(0), retries);
-        boolean isSingle = call(config, "getSingleServerConfig").equals(Optional.of(servers));
-        return Duration.ofMillis(isSingle && own > 0 ? own : Math.max(own, forFailover.toMillis()));
+        long redissonMillis = Math.max(get("getTimeout", Integer.class).orElse(0), retryMillis);
+        boolean isSingle = invokeGetter(config, "getSingleServerConfig").equals(Optional.of(serversConfig));
+        return Duration.ofMillis(
+                isSingle && redissonMillis > 0 ? redissonMillis : Math.max(redissonMillis, failoverTimeout.toMillis()));
     }
 
     private RedisConfiguration topology(List<NodeAddress> nodes) {
@@ -121,7 +122,7 @@ final class RedissonSettings {
             nodes.forEach(node -> sentinel.sentinel(node.host(), node.port()));
             return sentinel;
         }
-        if (call(config, "getClusterServersConfig").equals(Optional.of(servers))) {
+        if (invokeGetter(config, "getClusterServersConfig").equals(Optional.of(serversConfig))) {
             RedisClusterConfiguration cluster = new RedisClusterConfiguration();
             nodes.forEach(node -> cluster.clusterNode(node.host(), node.port()));
             return cluster;
@@ -188,10 +189,10 @@ final class RedissonSettings {
 
     /** Redisson 4 has many settings at both levels, and prefers the top one. */
     private Stream<Object> values(String getter) {
-        return Stream.of(config, servers).flatMap(level -> call(level, getter).stream());
+        return Stream.of(config, serversConfig).flatMap(level -> invokeGetter(level, getter).stream());
     }
 
-    private static Optional<Object> call(Object target, String getter) {
+    private static Optional<Object> invokeGetter(Object target, String getter) {
         Method method = ReflectionUtils.findMethod(target.getClass(), getter);
         if (method == null) {
             return Optional.empty();

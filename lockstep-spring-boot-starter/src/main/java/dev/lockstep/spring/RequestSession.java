@@ -20,7 +20,11 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /**
- * What the user of one request has seen, here and in other processes: the calls that are made for the request see it, too.
+ * The read-your-writes session of one HTTP request, across all connection factories.
+ *
+ * <p>The request brings a <em>token</em> with one <em>part</em> per Redis deployment: the replication positions that its user has seen
+ * there. Reads use only servers that have reached them. After a write, the response carries an updated token. The <em>main</em> deployment
+ * is that of the primary factory bean; earlier releases of Lockstep understand only its part.
  *
  * <p>Costs nothing until the request calls Redis. Thread-safe.
  */
@@ -33,43 +37,44 @@ final class RequestSession {
     static final String KEY = RequestSession.class.getName();
 
     private static final Logger log = LoggerFactory.getLogger(RequestSession.class);
-    private static final AtomicBoolean TOLD_OF_LENGTH = new AtomicBoolean();
+    private static final AtomicBoolean LENGTH_WARNING_LOGGED = new AtomicBoolean();
     private static final ThreadLocal<@Nullable RequestSession> CURRENT = new ThreadLocal<>();
 
-    private final Supplier<SessionFactories> application;
-    private final @Nullable String brought;
+    private final Supplier<SessionFactories> factoriesSupplier;
+    private final @Nullable String incomingToken;
     private final Map<Lockstep, FactorySession> sessions = new LinkedHashMap<>();
 
-    /** What other processes have reported. A part that no session here continues is passed on as it is. */
+    /** The parts received from other processes. Those that no local session continues are passed on unchanged. */
     private final Set<TokenPart> parts = new LinkedHashSet<>();
 
     private @Nullable SessionFactories factories;
-    private boolean writtenElsewhere;
-    private CompletableFuture<?> unfinished = CompletableFuture.completedFuture(null);
+    private boolean downstreamHasWritten;
+    private CompletableFuture<?> pendingCalls = CompletableFuture.completedFuture(null);
 
     /** @param token as the request brought it, from an untrusted source; null if it brought none */
-    RequestSession(Supplier<SessionFactories> application, @Nullable String token) {
-        this.application = application;
-        this.brought = token;
+    RequestSession(Supplier<SessionFactories> factoriesSupplier, @Nullable String token) {
+        this.factoriesSupplier = factoriesSupplier;
+        this.incomingToken = token;
     }
 
-    /** Also reads the request's token, the first time. */
-    private synchronized SessionFactories begun() {
+    /** On first use, finds the factories and parses the request's token. */
+    private synchronized SessionFactories ensureInitialized() {
         if (factories == null) {
-            factories = application.get();
-            parts.addAll(read(brought, factories));
+            factories = factoriesSupplier.get();
+            parts.addAll(parseToken(incomingToken, factories));
         }
         return factories;
     }
 
-    private static List<TokenPart> read(@Nullable String token, SessionFactories factories) {
-        if (token == null || token.length() > TokenText.LONGEST) {
+    private static List<TokenPart> parseToken(@Nullable String token, SessionFactories factories) {
+        if (token == null || token.length() > TokenCodec.MAX_LENGTH) {
             return List.of();
         }
         try {
-            return TokenText.read(token).stream()
-                    .flatMap(part ->
-                            part.servers().equals(TokenPart.UNNAMED) ? factories.named(part).stream() : Stream.of(part))
+            return TokenCodec.decode(token).stream()
+                    .flatMap(part -> part.deploymentId().equals(TokenPart.NO_DEPLOYMENT_ID)
+                            ? factories.resolveUnidentified(part).stream()
+                            : Stream.of(part))
                     .toList();
         } catch (IllegalArgumentException e) {
             log.debug("A request brought no session token: {}", e.getMessage());
@@ -82,127 +87,129 @@ final class RequestSession {
         return CURRENT.get();
     }
 
-    /** Binds the request to this thread until {@link #leave}. */
-    void enter() {
+    /** Binds the request to this thread until {@link #unbindFromThread}. */
+    void bindToThread() {
         CURRENT.set(this);
     }
 
-    static void leave() {
+    static void unbindFromThread() {
         CURRENT.remove();
     }
 
     synchronized Session session(LockstepConnectionFactory factory) {
-        return with(factory).session();
+        return sessionFor(factory).session();
     }
 
-    synchronized Connections connections(LockstepConnectionFactory factory) {
-        return with(factory).connections();
+    synchronized ViewConnections connections(LockstepConnectionFactory factory) {
+        return sessionFor(factory).connections();
     }
 
-    private FactorySession with(LockstepConnectionFactory factory) {
+    private FactorySession sessionFor(LockstepConnectionFactory factory) {
         FactorySession session = sessions.computeIfAbsent(factory.lockstep(), any -> new FactorySession(factory));
-        if (!session.hasJudged()) {
-            session.judge(parts, begun());
+        if (!session.isTokenApplied()) {
+            session.applyToken(parts, ensureInitialized());
         }
         return session;
     }
 
-    /** Merges the reply of another process, which got the token {@code sent} and answered with another. */
-    synchronized void take(@Nullable String sent, @Nullable String answered) {
-        SessionFactories all = begun();
-        List<TokenPart> news = read(answered, all);
-        if (news.isEmpty()) {
+    /** Merges the token that a downstream service returned. */
+    synchronized void mergeResponseToken(@Nullable String sentToken, @Nullable String receivedToken) {
+        SessionFactories allFactories = ensureInitialized();
+        List<TokenPart> receivedParts = parseToken(receivedToken, allFactories);
+        if (receivedParts.isEmpty()) {
             return;
         }
-        // The answer continues what was sent, but not what a parallel call has brought meanwhile.
-        for (TokenPart old : read(sent, all)) {
-            if (news.stream().anyMatch(part -> part.servers().equals(old.servers()) && !part.isUntold())) {
-                parts.removeIf(old::saysTheSameAs);
+        // The received parts supersede those that were sent, but not those that a parallel call has added meanwhile.
+        for (TokenPart old : parseToken(sentToken, allFactories)) {
+            if (receivedParts.stream()
+                    .anyMatch(part -> part.deploymentId().equals(old.deploymentId()) && !part.isPrimaryOnly())) {
+                parts.removeIf(old::isEquivalentTo);
             }
         }
-        news.stream()
-                .filter(part -> parts.stream().noneMatch(part::saysTheSameAs))
+        receivedParts.stream()
+                .filter(part -> parts.stream().noneMatch(part::isEquivalentTo))
                 .forEachOrdered(parts::add);
-        writtenElsewhere = true;
-        sessions.values().forEach(session -> session.judge(parts, all));
-        SessionServers main = all.main();
-        if (main != null && parts.stream().filter(main::own).count() > 1) {
-            with(main.factory()); // joins them, since released pods read only one
+        downstreamHasWritten = true;
+        sessions.values().forEach(session -> session.applyToken(parts, allFactories));
+        TokenPartMatcher main = allFactories.main();
+        if (main != null && parts.stream().filter(main::owns).count() > 1) {
+            sessionFor(main.factory()); // merges them, since earlier releases read only one
         }
     }
 
-    /** The token for another process that does something for this request; null if there is nothing to pass on. */
+    /** The current token; null if there is nothing to pass on. May wait for a server. */
     @Nullable
     String token() {
-        SessionServers main = begun().main();
-        List<TokenPart> all;
-        Map<FactorySession, List<TokenPart>> continued = new LinkedHashMap<>();
-        FactorySession ofMain;
+        TokenPartMatcher main = ensureInitialized().main();
+        List<TokenPart> allParts;
+        Map<FactorySession, List<TokenPart>> appliedBySession = new LinkedHashMap<>();
+        FactorySession mainSession;
         synchronized (this) {
-            all = new ArrayList<>(parts);
-            sessions.values().forEach(session -> continued.put(session, session.taken()));
-            ofMain = main == null ? null : sessions.get(main.factory().lockstep());
+            allParts = new ArrayList<>(parts);
+            sessions.values().forEach(session -> appliedBySession.put(session, session.appliedParts()));
+            mainSession = main == null ? null : sessions.get(main.factory().lockstep());
         }
         // Without the lock: the thread that brings a server's answer may need it.
-        List<TokenPart> own = new ArrayList<>();
-        continued.forEach((session, taken) -> {
-            TokenPart seen = session.seen();
-            if (seen == null || !seen.isUntold()) {
-                all.removeIf(part -> taken.contains(part) && (seen != null || !part.isUntold()));
+        List<TokenPart> localParts = new ArrayList<>();
+        appliedBySession.forEach((session, applied) -> {
+            TokenPart currentPart = session.currentPart();
+            if (currentPart == null || !currentPart.isPrimaryOnly()) {
+                allParts.removeIf(part -> applied.contains(part) && (currentPart != null || !part.isPrimaryOnly()));
             }
-            if (seen != null) {
-                own.add(session == ofMain ? own.size() : 0, seen);
+            if (currentPart != null) {
+                localParts.add(session == mainSession ? localParts.size() : 0, currentPart);
             }
         });
-        all.removeAll(own);
-        all.addAll(own);
-        return all.isEmpty() ? null : text(all, main);
+        allParts.removeAll(localParts);
+        allParts.addAll(localParts);
+        return allParts.isEmpty() ? null : encode(allParts, main);
     }
 
-    /** Released pods get the last part of the main servers. */
-    private static String text(List<TokenPart> all, @Nullable SessionServers main) {
-        TokenPart last = null;
-        for (int i = all.size() - 1; main != null && last == null && i >= 0; i--) {
-            if (!all.get(i).isUntold() && main.own(all.get(i))) {
-                last = main.named(all.remove(i));
+    /** The last part of the main deployment is the one that earlier releases will read. */
+    private static String encode(List<TokenPart> allParts, @Nullable TokenPartMatcher main) {
+        TokenPart mainPart = null;
+        for (int i = allParts.size() - 1; main != null && mainPart == null && i >= 0; i--) {
+            if (!allParts.get(i).isPrimaryOnly() && main.owns(allParts.get(i))) {
+                mainPart = main.withLocalNames(allParts.remove(i));
             }
         }
-        return TokenText.write(all, last, RequestSession::tellOfLength);
+        return TokenCodec.encode(allParts, mainPart, RequestSession::warnOfLengthOnce);
     }
 
-    private static void tellOfLength() {
-        if (!TOLD_OF_LENGTH.getAndSet(true)) {
+    private static void warnOfLengthOnce() {
+        if (!LENGTH_WARNING_LOGGED.getAndSet(true)) {
             log.warn(
                     "A session token has more shards than fit into {} characters. It leaves out the largest deployments, whose"
                             + " primaries then answer that user's reads. Make sure that they can take the load",
-                    TokenText.LONGEST);
+                    TokenCodec.MAX_LENGTH);
         }
     }
 
     /** Completes when all calls have ended that the request started without waiting for them. */
-    synchronized CompletableFuture<?> unfinished() {
-        return unfinished;
+    synchronized CompletableFuture<?> pendingCalls() {
+        return pendingCalls;
     }
 
-    /** Wraps a call so that {@link #unfinished} waits for it. */
-    Publisher<?> noted(Publisher<?> call) {
+    /** Wraps a call so that {@link #pendingCalls} waits for it. */
+    Publisher<?> trackPending(Publisher<?> call) {
         CompletableFuture<Void> end = new CompletableFuture<>();
         synchronized (this) {
-            unfinished = unfinished.isDone() ? end : CompletableFuture.allOf(unfinished, end);
+            pendingCalls = pendingCalls.isDone() ? end : CompletableFuture.allOf(pendingCalls, end);
         }
-        return call instanceof Mono<?> one
-                ? one.doFinally(signal -> end.complete(null))
+        return call instanceof Mono<?> mono
+                ? mono.doFinally(signal -> end.complete(null))
                 : Flux.from(call).doFinally(signal -> end.complete(null));
     }
 
     /** The token for the user; null unless something was written. */
     @Nullable
-    String news() {
+    String tokenIfWritten() {
         return hasWritten() ? token() : null;
     }
 
     private synchronized boolean hasWritten() {
-        return writtenElsewhere
-                || sessions.values().stream().anyMatch(one -> one.session().hasWritten());
+        return downstreamHasWritten
+                || sessions.values().stream()
+                        .anyMatch(factorySession -> factorySession.session().hasWritten());
     }
 }

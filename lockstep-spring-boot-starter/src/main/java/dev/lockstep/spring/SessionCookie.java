@@ -3,7 +3,7 @@ package dev.lockstep.spring;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.ResponseCookie;
 
-/** The cookie that carries a session token: no script reads it, and no other site sends it along in the background. */
+/** Builds the HttpOnly, SameSite cookie that carries a user's read-your-writes token. */
 final class SessionCookie {
 
     private SessionCookie() {}

@@ -7,50 +7,56 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
- * The servers of an application's factories, among which a token's parts are shared out.
+ * Assigns the parts of a session token to an application's connection factories. A part holds the replication positions that a user has
+ * seen in one Redis deployment.
  *
- * @param main those of the only or the primary factory; null if there is none over Lockstep
+ * @param main the matcher of the only or primary factory; null if there is none that uses Lockstep
+ * @param others the matchers of the other factories
  */
-record SessionFactories(@Nullable SessionServers main, List<SessionServers> others) {
+record SessionFactories(@Nullable TokenPartMatcher main, List<TokenPartMatcher> others) {
 
     /** The factories that exist now. This creates no lazy factory except the main one. */
     static SessionFactories of(ConfigurableListableBeanFactory beans) {
         Object main = beans.getBeanProvider(RedisConnectionFactory.class).getIfUnique();
-        List<SessionServers> others = new ArrayList<>();
+        List<TokenPartMatcher> others = new ArrayList<>();
         for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class)) {
             if (beans.getSingleton(name) instanceof LockstepConnectionFactory other && other != main) {
-                others.add(other.sessionServers());
+                others.add(other.tokenMatcher());
             }
         }
         return new SessionFactories(
-                main instanceof LockstepConnectionFactory own ? own.sessionServers() : null, others);
+                main instanceof LockstepConnectionFactory lockstepFactory ? lockstepFactory.tokenMatcher() : null,
+                others);
     }
 
-    /** Null if the part belongs to none of them, as far as they know. */
+    /** Null if no factory recognizes the part. */
     @Nullable
-    SessionServers ownerOf(TokenPart part) {
-        return main != null && main.own(part)
+    TokenPartMatcher ownerOf(TokenPart part) {
+        return main != null && main.owns(part)
                 ? main
                 : others.stream()
-                        .filter(servers -> servers.own(part))
+                        .filter(matcher -> matcher.owns(part))
                         .findFirst()
                         .orElse(null);
     }
 
-    /** What a part that names no servers means here. Its sender knew of one factory only, and may have written to the others, too. */
-    List<TokenPart> named(TokenPart part) {
-        SessionServers owner = ownerOf(part);
+    /**
+     * Interprets a part without a deployment ID. Its sender tracked only one factory and may have written to the others too, so those must
+     * read from their primaries.
+     */
+    List<TokenPart> resolveUnidentified(TokenPart part) {
+        TokenPartMatcher owner = ownerOf(part);
         if (owner == null && main != null && main.mayOwn(part)) {
             owner = main;
         }
         List<TokenPart> parts = new ArrayList<>();
-        for (SessionServers other : others) {
+        for (TokenPartMatcher other : others) {
             if (other != owner) {
-                parts.add(TokenPart.untold(other.id()));
+                parts.add(TokenPart.primaryOnly(other.deploymentId()));
             }
         }
         if (owner != null) {
-            parts.add(owner.named(part));
+            parts.add(owner.withLocalNames(part));
         }
         return parts;
     }

@@ -15,7 +15,10 @@ import org.springframework.core.Ordered;
 import org.springframework.http.HttpHeaders;
 import org.springframework.web.filter.OncePerRequestFilter;
 
-/** Gives each request of a servlet the session of its user, and the user a new token after a write. */
+/**
+ * A servlet filter for read-your-writes across requests. It restores the user's session from the token in a cookie or header, and returns
+ * an updated token after a Redis write.
+ */
 final class SessionFilter extends OncePerRequestFilter implements Ordered {
 
     private final Propagation propagation;
@@ -46,23 +49,23 @@ final class SessionFilter extends OncePerRequestFilter implements Ordered {
     @Override
     protected void doFilterInternal(HttpServletRequest request, HttpServletResponse response, FilterChain chain)
             throws ServletException, IOException {
-        RequestSession session = request.getAttribute(RequestSession.KEY) instanceof RequestSession begun
-                ? begun
-                : new RequestSession(factories, token(request));
+        RequestSession session = request.getAttribute(RequestSession.KEY) instanceof RequestSession existing
+                ? existing
+                : new RequestSession(factories, readToken(request));
         request.setAttribute(RequestSession.KEY, session);
-        Runnable tell = () -> tell(session, request, response);
-        session.enter();
+        Runnable writeToken = () -> writeToken(session, request, response);
+        session.bindToThread();
         try {
-            chain.doFilter(new NotifyingRequest(request, tell), new NotifyingResponse(response, tell));
+            chain.doFilter(new NotifyingRequest(request, writeToken), new NotifyingResponse(response, writeToken));
         } finally {
-            RequestSession.leave();
+            RequestSession.unbindFromThread();
             if (!request.isAsyncStarted()) {
-                tell.run();
+                writeToken.run();
             }
         }
     }
 
-    private @Nullable String token(HttpServletRequest request) {
+    private @Nullable String readToken(HttpServletRequest request) {
         if (propagation == Propagation.HEADER) {
             return request.getHeader(RequestSession.HEADER);
         }
@@ -75,22 +78,22 @@ final class SessionFilter extends OncePerRequestFilter implements Ordered {
         return null;
     }
 
-    private void tell(RequestSession session, HttpServletRequest request, HttpServletResponse response) {
-        String news = response.isCommitted() ? null : session.news();
-        if (news == null) {
+    private void writeToken(RequestSession session, HttpServletRequest request, HttpServletResponse response) {
+        String token = response.isCommitted() ? null : session.tokenIfWritten();
+        if (token == null) {
             return;
         }
         if (propagation == Propagation.HEADER) {
-            response.setHeader(RequestSession.HEADER, news);
+            response.setHeader(RequestSession.HEADER, token);
         } else {
-            String cookie = SessionCookie.of(news, request.isSecure(), request.getContextPath())
+            String cookie = SessionCookie.of(token, request.isSecure(), request.getContextPath())
                     .toString();
-            setOnce(response, cookie);
+            replaceCookie(response, cookie);
         }
     }
 
     /** Replaces the cookie of an earlier callback: servers and proxies have little room for headers. */
-    private static void setOnce(HttpServletResponse response, String cookie) {
+    private static void replaceCookie(HttpServletResponse response, String cookie) {
         List<String> others = new ArrayList<>(response.getHeaders(HttpHeaders.SET_COOKIE));
         if (others.contains(cookie)) {
             return;

@@ -19,10 +19,10 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Gives each request of WebFlux the session of its user, and the user a new token after a write.
+ * A WebFlux handler decorator for read-your-writes across requests. It restores the user's session from the token in a cookie or header,
+ * and returns an updated token after a Redis write.
  *
- * <p>It wraps the whole handler. A filter would not do: WebFlux writes an error response outside the filters, and Spring Session
- * saves there what the request has changed.
+ * <p>A filter would not do: WebFlux writes an error response outside the filters, and Spring Session saves its changes there.
  */
 final class SessionHttpHandler implements HttpHandler {
 
@@ -45,12 +45,12 @@ final class SessionHttpHandler implements HttpHandler {
 
     @Override
     public Mono<Void> handle(ServerHttpRequest request, ServerHttpResponse response) {
-        RequestSession session = new RequestSession(factories, token(request));
+        RequestSession session = new RequestSession(factories, readToken(request));
         return handler.handle(request, new TokenResponse(response, session, request))
                 .contextWrite(context -> context.put(RequestSession.KEY, session));
     }
 
-    private @Nullable String token(ServerHttpRequest request) {
+    private @Nullable String readToken(ServerHttpRequest request) {
         if (propagation == Propagation.HEADER) {
             return request.getHeaders().getFirst(RequestSession.HEADER);
         }
@@ -59,7 +59,7 @@ final class SessionHttpHandler implements HttpHandler {
     }
 
     /** Copies the headers now, since Spring 6.1 removes the forwarded ones from the request itself. */
-    private Supplier<ServerHttpRequest> beforeProxy(ServerHttpRequest request) {
+    private Supplier<ServerHttpRequest> originalRequest(ServerHttpRequest request) {
         ForwardedHeaderTransformer transformer = forwarded;
         if (transformer == null) {
             return () -> request;
@@ -84,24 +84,24 @@ final class SessionHttpHandler implements HttpHandler {
         TokenResponse(ServerHttpResponse response, RequestSession session, ServerHttpRequest request) {
             super(response);
             this.session = session;
-            this.original = beforeProxy(request);
+            this.original = originalRequest(request);
         }
 
         @Override
         public Mono<Void> writeWith(Publisher<? extends DataBuffer> body) {
-            tellAtTheEnd();
+            writeTokenBeforeCommit();
             return super.writeWith(body);
         }
 
         @Override
         public Mono<Void> writeAndFlushWith(Publisher<? extends Publisher<? extends DataBuffer>> body) {
-            tellAtTheEnd();
+            writeTokenBeforeCommit();
             return super.writeAndFlushWith(body);
         }
 
         @Override
         public Mono<Void> setComplete() {
-            tellAtTheEnd();
+            writeTokenBeforeCommit();
             return super.setComplete();
         }
 
@@ -110,29 +110,29 @@ final class SessionHttpHandler implements HttpHandler {
         public void beforeCommit(Supplier<? extends Mono<Void>> action) {
             super.beforeCommit(action);
             if (writing) {
-                tellAtTheEnd();
+                writeTokenBeforeCommit();
             }
         }
 
-        private void tellAtTheEnd() {
+        private void writeTokenBeforeCommit() {
             writing = true;
             if (!isCommitted()) {
-                super.beforeCommit(() -> Mono.fromFuture(session.unfinished(), true)
-                        .then(Mono.fromCallable(session::news)
+                super.beforeCommit(() -> Mono.fromFuture(session.pendingCalls(), true)
+                        .then(Mono.fromCallable(session::tokenIfWritten)
                                 .subscribeOn(Schedulers.boundedElastic())) // it may wait for a server
-                        .doOnNext(this::tell)
+                        .doOnNext(this::writeToken)
                         .then());
             }
         }
 
-        private void tell(String news) {
+        private void writeToken(String token) {
             if (propagation == Propagation.HEADER) {
-                getHeaders().set(RequestSession.HEADER, news);
+                getHeaders().set(RequestSession.HEADER, token);
             } else {
-                ServerHttpRequest seen = original.get();
-                boolean secure = "https".equalsIgnoreCase(seen.getURI().getScheme());
+                ServerHttpRequest clientRequest = original.get();
+                boolean secure = "https".equalsIgnoreCase(clientRequest.getURI().getScheme());
                 ResponseCookie cookie = SessionCookie.of(
-                        news, secure, seen.getPath().contextPath().value());
+                        token, secure, clientRequest.getPath().contextPath().value());
                 getCookies().set(cookie.getName(), cookie); // in place of an earlier one, if there was an error since
             }
         }

@@ -5,37 +5,37 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * One part of a token: what a user has seen of one deployment.
+ * The part of a read-your-writes token for one Redis deployment: the replication positions that a user has seen there.
  *
- * @param servers as {@link SessionServers#id()} names them
- * @param positions by the labels of the shards; empty if they are unknown, so that only a primary may answer
+ * @param deploymentId a hash of the deployment's mode and addresses, in 16 hexadecimal digits
+ * @param positions by shard label; empty if they are unknown, so that only a primary may answer reads
  */
-record TokenPart(String servers, Map<String, Position> positions) {
+record TokenPart(String deploymentId, Map<String, Position> positions) {
 
-    /** The servers of a token that names none, as {@code Session.token()} gives it. */
-    static final String UNNAMED = "";
+    /** For a plain token from {@code Session.token()}, which identifies no deployment. */
+    static final String NO_DEPLOYMENT_ID = "";
 
-    /** Stands for all servers, where there is no room to name them. */
-    static final String ALL = "0".repeat(16);
+    /** Stands for all deployments, if the token has no room to list them. */
+    static final String ALL_DEPLOYMENTS = "0".repeat(16);
 
     /** How the labels of a cluster's shards begin. */
-    static final String SLOTS = "slots-";
+    static final String CLUSTER_LABEL_PREFIX = "slots-";
 
-    static TokenPart untold(String servers) {
-        return new TokenPart(servers, Map.of());
+    static TokenPart primaryOnly(String deploymentId) {
+        return new TokenPart(deploymentId, Map.of());
     }
 
-    /** Labels aside, which a token keeps only for clusters. */
-    boolean saysTheSameAs(TokenPart other) {
-        return servers.equals(other.servers)
+    /** Ignores the shard labels, which a token preserves only for clusters. */
+    boolean isEquivalentTo(TokenPart other) {
+        return deploymentId.equals(other.deploymentId)
                 && Set.copyOf(positions.values()).equals(Set.copyOf(other.positions.values()));
     }
 
-    boolean isOfCluster() {
-        return positions.keySet().stream().anyMatch(label -> label.startsWith(SLOTS));
+    boolean isFromCluster() {
+        return positions.keySet().stream().anyMatch(label -> label.startsWith(CLUSTER_LABEL_PREFIX));
     }
 
-    boolean isUntold() {
+    boolean isPrimaryOnly() {
         return positions.isEmpty();
     }
 }

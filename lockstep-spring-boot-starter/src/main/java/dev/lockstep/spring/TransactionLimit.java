@@ -21,7 +21,7 @@ final class TransactionLimit {
     private final AtomicLong releases = new AtomicLong();
 
     /** The count of releases at which a caller last saw no progress. Nobody waits until it has risen. */
-    private volatile long stalledAt = -1;
+    private volatile long releasesAtStall = -1;
 
     /** @param maxActive not positive for no limit */
     TransactionLimit(int maxActive) {
@@ -39,12 +39,12 @@ final class TransactionLimit {
     boolean acquire() {
         try {
             for (int waits = 0; waits < MAX_WAITS; waits++) {
-                long before = releases.get();
-                if (permits.tryAcquire(before == stalledAt ? 0 : STALL_MILLIS, TimeUnit.MILLISECONDS)) {
+                long releasesBefore = releases.get();
+                if (permits.tryAcquire(releasesBefore == releasesAtStall ? 0 : STALL_MILLIS, TimeUnit.MILLISECONDS)) {
                     return true;
                 }
-                if (releases.get() == before) {
-                    stalledAt = before;
+                if (releases.get() == releasesBefore) {
+                    releasesAtStall = releasesBefore;
                     break;
                 }
             }

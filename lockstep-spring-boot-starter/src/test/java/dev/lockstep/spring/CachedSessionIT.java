@@ -48,17 +48,17 @@ class CachedSessionIT {
                         news.forEach(LinkConnection::holdReplies);
                         try {
                             RequestSession first = request(factory(writer), null);
-                            first.enter();
+                            first.bindToThread();
                             cache(writer).put("apple", "new");
-                            RequestSession.leave();
+                            RequestSession.unbindFromThread();
                             assertThat(cache(reader).get("apple", String.class))
                                     .as("what others see, who are promised no more than the lease")
                                     .isEqualTo("old");
 
-                            request(factory(reader), first.token()).enter();
+                            request(factory(reader), first.token()).bindToThread();
                             assertThat(cache(reader).get("apple", String.class)).isEqualTo("new");
                         } finally {
-                            RequestSession.leave();
+                            RequestSession.unbindFromThread();
                             news.forEach(LinkConnection::release);
                         }
                     }));
@@ -88,7 +88,7 @@ class CachedSessionIT {
     }
 
     private static RequestSession request(LockstepConnectionFactory only, String token) {
-        return new RequestSession(() -> new SessionFactories(new SessionServers(only), List.of()), token);
+        return new RequestSession(() -> new SessionFactories(new TokenPartMatcher(only), List.of()), token);
     }
 
     private static LockstepConnectionFactory factory(ApplicationContext pod) {

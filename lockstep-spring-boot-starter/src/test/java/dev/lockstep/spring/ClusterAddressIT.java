@@ -153,14 +153,14 @@ class ClusterAddressIT {
                                 var redis = new Storefront(one).redis;
                                 String token = EndpointsIT.request(
                                         one, null, () -> redis.opsForValue().set("a", "1"));
-                                TokenPart part = TokenText.read(token).get(0);
+                                TokenPart part = TokenCodec.decode(token).get(0);
                                 var factory = other.getBean(LockstepConnectionFactory.class);
                                 factory.lockstep().primary().sync().get("a");
 
-                                assertThat(new SessionServers(factory).mayOwn(part))
+                                assertThat(new TokenPartMatcher(factory).mayOwn(part))
                                         .isTrue();
-                                assertThat(new SessionServers(one.getBean(LockstepConnectionFactory.class))
-                                                .named(part)
+                                assertThat(new TokenPartMatcher(one.getBean(LockstepConnectionFactory.class))
+                                                .withLocalNames(part)
                                                 .positions())
                                         .isEqualTo(part.positions());
                             }));

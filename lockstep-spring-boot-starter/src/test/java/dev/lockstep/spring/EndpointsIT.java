@@ -136,7 +136,10 @@ class EndpointsIT {
         try (LocalDeployment server = LocalRedis.standalone().links(true).start()) {
             server.clientLink(server.primary()).cut();
             Applications.runner(server).run(application -> {
-                application.getBean(LockstepConnectionFactory.class).contact().setTimeout(Duration.ofMinutes(1));
+                application
+                        .getBean(LockstepConnectionFactory.class)
+                        .initialConnection()
+                        .setTimeout(Duration.ofMinutes(1));
                 HealthIndicator indicator = application.getBean(HealthIndicator.class);
                 FutureTask<Status> first =
                         new FutureTask<>(() -> indicator.health().getStatus());
@@ -271,13 +274,13 @@ class EndpointsIT {
 
     /** Returns the token for the next request. */
     static String request(ApplicationContext application, String token, Runnable work) {
-        var servers = new SessionServers(application.getBean(LockstepConnectionFactory.class));
+        var servers = new TokenPartMatcher(application.getBean(LockstepConnectionFactory.class));
         RequestSession request = new RequestSession(() -> new SessionFactories(servers, List.of()), token);
-        request.enter();
+        request.bindToThread();
         try {
             work.run();
         } finally {
-            RequestSession.leave();
+            RequestSession.unbindFromThread();
         }
         return request.token();
     }

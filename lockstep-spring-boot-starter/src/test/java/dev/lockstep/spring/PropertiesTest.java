@@ -54,7 +54,8 @@ class PropertiesTest {
     }
 
     private static Reads reads(Map<String, String> given, ReadFrom readFrom) {
-        return Views.of(properties(given), Optional.ofNullable(readFrom), null).reads();
+        return ViewFactory.of(properties(given), Optional.ofNullable(readFrom), null)
+                .reads();
     }
 
     @Test
@@ -116,7 +117,7 @@ class PropertiesTest {
                         "lockstep.cache.shop.prices.database=never-older",
                         "lockstep.durability.replica=1")
                 .run(application -> assertThat(
-                                application.getBean(UnreadProperties.class).find())
+                                application.getBean(UnboundProperties.class).find())
                         .containsExactlyInAnyOrder(
                                 "lockstep.near-cache.shop.stock.entries",
                                 "lockstep.near-caches.prices.entries",
@@ -145,14 +146,14 @@ class PropertiesTest {
                 .withPropertyValues("lockstep.timout=20s")
                 .run(application -> {
                     assertThat(application.getBean(LockstepProperties.class)).isEqualTo(properties(Map.of()));
-                    assertThat(application.getBean(UnreadProperties.class).find())
+                    assertThat(application.getBean(UnboundProperties.class).find())
                             .containsExactly("lockstep.timout");
                     assertThat(Stream.of(
                                             "lockstep.timout",
                                             "lockstep.durability.replica",
                                             "lockstep.nearcache.p.size",
                                             "lockstep.near-cache.shop.stock.entries")
-                                    .map(application.getBean(UnreadProperties.class)::advice))
+                                    .map(application.getBean(UnboundProperties.class)::advice))
                             .satisfiesExactly(
                                     advice -> assertThat(advice).isEqualTo("Did you mean lockstep.timeout?"),
                                     advice ->
@@ -183,7 +184,7 @@ class PropertiesTest {
                                     .getBean(LockstepCacheProperties.class)
                                     .nearCache())
                             .containsOnlyKeys("prices");
-                    assertThat(application.getBean(UnreadProperties.class).report())
+                    assertThat(application.getBean(UnboundProperties.class).report())
                             .isEmpty();
                 });
     }
@@ -202,7 +203,7 @@ class PropertiesTest {
                         "LOCKSTEP_TOKEN=secret")
                 .withPropertyValues("lockstep.held.calls=6")
                 .run(application -> assertThat(
-                                application.getBean(UnreadProperties.class).report())
+                                application.getBean(UnboundProperties.class).report())
                         .hasSize(5)
                         .containsEntry("LOCKSTEP_TIMOUT", "Did you mean LOCKSTEP_TIMEOUT?")
                         .containsEntry("LOCKSTEP_WAIT_FOR_FAILOVR", "Did you mean LOCKSTEP_WAITFORFAILOVER?")
@@ -220,7 +221,7 @@ class PropertiesTest {
                                 "1"))
                         .applyTo(context))
                 .run(application -> assertThat(application
-                                .getBean(UnreadProperties.class)
+                                .getBean(UnboundProperties.class)
                                 .report()
                                 .values())
                         .singleElement()
@@ -383,7 +384,7 @@ class PropertiesTest {
             }
         }
         assertThat(all).contains("host", "lettuce.pool.max-active");
-        all.removeAll(IgnoredSettings.NAMES);
+        all.removeAll(IgnoredSettings.IGNORED_PROPERTIES);
         all.remove("ssl"); // of Spring Boot 2, refused by later ones
         all.removeIf(name -> name.startsWith("listener.")); // for the container of listeners, which stays as it is
         all.remove("masterreplica.nodes"); // counts, but Spring Boot 3.5 lacks it

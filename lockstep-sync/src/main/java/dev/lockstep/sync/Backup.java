@@ -1,6 +1,6 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.archive.Archive;
+import dev.lockstep.sync.internal.archive.BackupArchive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.Retention;
@@ -8,9 +8,9 @@ import dev.lockstep.sync.internal.backup.BackupOptions;
 import dev.lockstep.sync.internal.backup.BackupSource;
 import dev.lockstep.sync.internal.backup.BackupSupervisor;
 import dev.lockstep.sync.internal.backup.ExactMoment;
-import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.NodeAddress;
@@ -22,14 +22,14 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Keeps a snapshot of each shard of a deployment and every later write in a folder, from which {@link Restore} brings back a moment.
- * Immutable; every setter returns a new object.
+ * A continuous backup: stores a snapshot of each shard and every later write in a folder. {@link Restore} restores any recorded point in
+ * time, called a <em>moment</em>. Immutable; every setter returns a new object.
  *
  * <pre>{@code
  * Backup.of(Deployment.parse("redis-cluster://10.0.0.1:7000"), Path.of("backup")).once();
  * }</pre>
  *
- * <p>It writes nothing to the source. Started again with the same folder, it continues.
+ * <p>A backup writes nothing to the source. It resumes when it is restarted with the same folder.
  */
 public final class Backup {
 
@@ -44,7 +44,9 @@ public final class Backup {
     }
 
     /**
-     * @param folder a new or an empty one, or a backup of the same deployment
+     * Creates a backup of {@code source} with the default options.
+     *
+     * @param folder a new or empty folder, or an existing backup of the same deployment
      * @throws IllegalArgumentException if the URI names a database
      */
     public static Backup of(Deployment source, Path folder) {
@@ -57,51 +59,57 @@ public final class Backup {
 
     /** How often each shard gets a new snapshot; 24 hours if not set. It gets one sooner if much is written. */
     public Backup every(Duration time) {
-        return with(next -> next.every = checked(time));
+        return with(next -> next.snapshotInterval = requireAtLeastOneSecond(time));
     }
 
     /**
-     * How long moments are kept. The folder remembers it, and a new one keeps 7 days. The two latest runs always stay, and so does
-     * the moment before the source's largest loss of keys, until {@link #release}.
+     * The retention period of moments. It is stored in the folder; a new folder defaults to 7 days. The two latest snapshots and their
+     * writes are always kept. So is the moment before the source's largest key loss, until {@link #release} is called.
      */
     public Backup keep(Duration time) {
-        return with(next -> next.keep = checked(time));
+        return with(next -> next.retention = requireAtLeastOneSecond(time));
     }
 
-    /** Whether it deletes what is older than {@link #keep}; on if not set. The folder does not remember this. */
+    /** Whether data older than {@link #keep} is deleted; on if not set. This setting is not stored in the folder. */
     public Backup delete(boolean delete) {
-        return with(next -> next.deletes = delete);
+        return with(next -> next.deletesExpired = delete);
     }
 
-    /** By how much the copy of {@link #after} may be behind; an hour if not set. It closes its files after two thirds of that time. */
+    /**
+     * How far the uploads made by the {@link #after} program may lag; an hour if not set. Files are closed for upload after two thirds of
+     * that time.
+     */
     public Backup uploadLag(Duration time) {
-        return with(next -> next.uploadLag = checked(time));
+        return with(next -> next.maxUploadLag = requireAtLeastOneSecond(time));
     }
 
-    /** How often it makes an exact moment, as {@link #moment} does; never if not set. */
+    /** How often to record an exact moment, as {@link #moment} does; never if not set. */
     public Backup momentEvery(Duration time) {
-        return with(next -> next.momentEvery = checked(time));
+        return with(next -> next.exactMomentInterval = requireAtLeastOneSecond(time));
     }
 
-    private static Duration checked(Duration time) {
+    private static Duration requireAtLeastOneSecond(Duration time) {
         if (time.toSeconds() < 1) {
             throw new IllegalArgumentException("A time of " + time.toMillis() + " ms; expected a second or more");
         }
         return time;
     }
 
-    /** Packs each closed file with gzip. A server cannot load it then, but {@link Restore#into} unpacks it. Off if not set. */
+    /**
+     * Compresses each closed file with gzip. Redis cannot load such files directly, but {@link Restore#into} decompresses them. Off if not
+     * set.
+     */
     public Backup pack(boolean pack) {
-        return with(next -> next.packs = pack);
+        return with(next -> next.compresses = pack);
     }
 
     /**
-     * Runs a program in the folder for each closed file, without a shell, and again later if it fails.
+     * Runs a program, typically an upload, for each closed file. It runs in the backup folder, without a shell, and is retried if it fails.
      *
-     * @param command the program and its arguments; the file's path within the folder is added
+     * @param command the program and its arguments; the file's relative path is appended
      */
     public Backup after(List<String> command) {
-        return with(next -> next.after = List.copyOf(command));
+        return with(next -> next.uploadCommand = List.copyOf(command));
     }
 
     /** As {@link SyncSettings#ignoreSourceMemory}. */
@@ -111,12 +119,12 @@ public final class Backup {
 
     /** As {@link SyncSettings#psyncCommand(String)}. */
     public Backup psyncCommand(String name) {
-        return with(next -> next.psync = next.psync.with(name));
+        return with(next -> next.psyncName = next.psyncName.with(name));
     }
 
     /** As {@link SyncSettings#psyncCommand(NodeAddress, String)}. */
     public Backup psyncCommand(NodeAddress node, String name) {
-        return with(next -> next.psync = next.psync.with(node, name));
+        return with(next -> next.psyncName = next.psyncName.with(node, name));
     }
 
     public Backup listener(BackupListener listener) {
@@ -128,19 +136,19 @@ public final class Backup {
     }
 
     /**
-     * Backs up until the thread is interrupted. No failure of the source or the disk ends it once it has begun.
+     * Backs up until the thread is interrupted. Once started, the backup survives failures of the source and the disk.
      *
      * @throws dev.lockstep.topology.TopologyException if the source cannot be reached at the start
-     * @throws SyncException if the source refuses PSYNC, or the folder is in use or has something else
+     * @throws SyncException if the source refuses PSYNC, or the folder is in use or has other content
      */
     public void run() throws InterruptedException {
         backUp(false);
     }
 
     /**
-     * As {@link #run}, but returns as soon as the disk has a sound moment of this call.
+     * As {@link #run}, but returns as soon as a restorable moment recorded by this call is on disk.
      *
-     * @throws SyncException also if it is held up for five minutes, or a file could not be handed on
+     * @throws SyncException also if the backup stalls for five minutes, or the {@link #after} program fails
      */
     public BackupState once() throws InterruptedException {
         backUp(true);
@@ -148,20 +156,22 @@ public final class Backup {
     }
 
     /**
-     * Adds an exact moment to a running backup, of this process or another. It pauses the source's writes, usually for 25 ms and a tick
-     * of the server's timer, and waits until the folder has all earlier writes.
+     * Adds an exact moment (one that is consistent across all shards) to a backup running in this or another process. Pauses the source's
+     * writes, usually for 25 ms plus a tick of the server's timer, and waits until the folder has all earlier writes.
      *
-     * @throws IllegalArgumentException unless the name has 1 to 64 of ASCII's letters and digits, '_', '.' and '-', the first a letter
+     * @throws IllegalArgumentException unless the name consists of 1 to 64 ASCII letters, digits, '_', '.' and '-', and starts with a
+     *     letter
      * @throws SyncException if the name is taken, or no backup of this source is running
      */
     public BackupState moment(String name) throws InterruptedException {
         MomentLog.checkName(name);
-        connected(servers -> ExactMoment.add(servers, folder, name, Clock.systemUTC()));
+        withSource(backupSource -> ExactMoment.add(backupSource, folder, name, Clock.systemUTC()));
         return BackupState.of(folder);
     }
 
     /**
-     * Lets a {@linkplain BackupListing.Incident#pinned pinned} moment expire as any other. It asks no server, and a backup may be running.
+     * Unpins a {@linkplain BackupListing.Incident#pinned pinned} moment, so that it expires normally. Contacts no server, and is safe while
+     * a backup runs.
      *
      * @throws SyncException if no incident has a moment of this name
      */
@@ -169,7 +179,7 @@ public final class Backup {
         try {
             Retention.release(BackupFolder.open(folder), name);
         } catch (OperatorNeededException e) {
-            throw e.forUser();
+            throw e.toApiException();
         } catch (IOException e) {
             throw new SyncException("The backup in " + folder + " cannot be written: " + e, e);
         }
@@ -177,26 +187,26 @@ public final class Backup {
 
     private void backUp(boolean once) throws InterruptedException {
         Clock clock = Clock.systemUTC();
-        connected(servers -> {
-            try (Archive archive = servers.open(folder, clock.instant())) {
-                new BackupSupervisor(servers, archive, options, clock).backUp(once);
+        withSource(backupSource -> {
+            try (BackupArchive archive = backupSource.openArchive(folder, clock.instant())) {
+                new BackupSupervisor(backupSource, archive, options, clock).backUp(once);
             }
         });
     }
 
-    private interface Task {
-        void run(BackupSource servers) throws IOException, RetryLaterException, InterruptedException;
+    private interface SourceTask {
+        void run(BackupSource backupSource) throws IOException, RetryLaterException, InterruptedException;
     }
 
-    private void connected(Task task) throws InterruptedException {
+    private void withSource(SourceTask task) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(source, threads, "lockstep-moments");
-                BackupSource servers = new BackupSource(access, options, System::nanoTime)) {
-            task.run(servers);
+                BackupSource backupSource = new BackupSource(access, options, System::nanoTime)) {
+            task.run(backupSource);
         } catch (OperatorNeededException e) {
-            throw SyncException.atStart(e);
+            throw SyncException.fromStartupFailure(e);
         } catch (RetryLaterException e) {
-            throw SyncException.atStart(
+            throw SyncException.fromStartupFailure(
                     new SyncException("The source is not ready: " + e.getMessage() + ". Try again", e));
         } catch (IOException e) {
             if (Thread.interrupted()) {

@@ -1,14 +1,17 @@
 package dev.lockstep.sync;
 
-/** Receives the events of a {@link Backup}. Its threads call it, several at once, so it must return soon and must not throw. */
+/** Receives the events of a {@link Backup}. The backup's threads call it concurrently, so it must return quickly and must not throw. */
 public interface BackupListener {
 
     /** Ignores all events. */
     BackupListener NONE = new BackupListener() {};
 
-    /** A snapshot has arrived, an old one was deleted, or the backup has a sound moment again. */
+    /** Reports normal progress: a snapshot has arrived, an old one was deleted, or the backup has a current restore point again. */
     default void event(String text) {}
 
-    /** The backup is held up, has a gap, or could not hand a file on. It goes on, and repeats a text once a minute at most. */
+    /**
+     * Reports that the backup is stalled, has a gap, or could not upload a file. The backup continues, and repeats a warning at most once a
+     * minute.
+     */
     default void warning(String text) {}
 }

@@ -1,7 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.UploadNote;
+import dev.lockstep.sync.internal.archive.UploadStatus;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -11,12 +11,12 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * What can be restored from a backup, for the person who must choose. Immutable.
+ * Lists the moments (restorable points in time) of a backup, so that an operator can choose one. Immutable.
  *
- * @param periods in the order in which they were recorded
- * @param incidents oldest first
- * @param keep how long moments are kept; empty if the folder does not know
- * @param upload empty unless {@link Backup#after} was ever set
+ * @param periods the restorable time ranges, in recording order
+ * @param incidents the key losses detected at the source, oldest first
+ * @param keep the retention period; empty if the folder does not record it
+ * @param upload the upload status; empty unless {@link Backup#after} was ever set
  */
 public record BackupListing(
         BackupState state,
@@ -26,19 +26,23 @@ public record BackupListing(
         Optional<Upload> upload) {
 
     /**
-     * Moments without a gap, until each shard has a new snapshot. Numbers of keys are -1 in moments of format 1.
+     * A gapless range of moments, which ends when every shard has a new snapshot.
      *
-     * @param bytes that a restore of the last one reads, unpacked
+     * @param firstKeys the key count at {@code from}; -1 in backup format 1
+     * @param lastKeys the key count at {@code to}; -1 in backup format 1
+     * @param bytes the uncompressed bytes read by a restore of the last moment
      */
     public record Period(Instant from, Instant to, long firstKeys, long lastKeys, long bytes) {}
 
     /**
-     * A flush or another loss of keys at the source. A loss with two candidates has two entries with the same time and text.
+     * A flush or other key loss at the source. If two moments are candidates for the start of a loss, there are two entries with the same
+     * time and description.
      *
-     * @param time at which the backup saw it
-     * @param moment the name of the moment before it, for {@link Restore#named}
-     * @param keys that this moment has, give or take the writes of a second
-     * @param pinned whether that moment stays until {@link Backup#release}
+     * @param time when the backup detected the loss
+     * @param what a description of the loss
+     * @param moment the name of the moment before the loss, for {@link Restore#named}
+     * @param keys the key count at that moment, give or take one second of writes
+     * @param pinned whether that moment is kept until {@link Backup#release}
      * @param momentTime the time of that moment
      */
     public record Incident(
@@ -56,13 +60,13 @@ public record BackupListing(
     }
 
     /**
-     * How far the program of {@link Backup#after} has copied the backup, by its exit codes.
+     * The progress of the upload program set with {@link Backup#after}, judged by its exit codes.
      *
-     * @param lag as {@link Backup#uploadLag}
-     * @param since when that program was first given
-     * @param reaches the latest moment that the copy can restore; empty if there is none
-     * @param failingSince empty unless its last call failed
-     * @param failure what was seen then
+     * @param lag the configured {@link Backup#uploadLag}
+     * @param since when that program was first configured
+     * @param reaches the latest moment that the uploaded files can restore; empty if there is none
+     * @param failingSince empty unless the last invocation failed
+     * @param failure the error of that invocation
      */
     public record Upload(
             Duration lag, Instant since, Optional<Instant> reaches, Optional<Instant> failingSince, String failure) {}
@@ -74,7 +78,7 @@ public record BackupListing(
 
     /** As {@link BackupState#find}. */
     public static Optional<BackupListing> find(Path folder) {
-        return BackupFolder.isAbsent(folder) ? Optional.empty() : Optional.of(of(folder));
+        return BackupFolder.isKnownNotBackup(folder) ? Optional.empty() : Optional.of(of(folder));
     }
 
     /** As {@link BackupState#of}. */
@@ -84,34 +88,34 @@ public record BackupListing(
             return new BackupListing(
                     backup.state(),
                     backup.periods().stream()
-                            .map(each -> new Period(
-                                    each.first().time(),
-                                    each.last().time(),
-                                    each.first().keys(),
-                                    each.last().keys(),
-                                    each.bytes()))
+                            .map(period -> new Period(
+                                    period.first().time(),
+                                    period.last().time(),
+                                    period.first().keyCount(),
+                                    period.last().keyCount(),
+                                    period.bytes()))
                             .toList(),
-                    backup.named().stream()
-                            .flatMap(each -> Stream.ofNullable(each.incident())
+                    backup.namedMoments().stream()
+                            .flatMap(named -> Stream.ofNullable(named.incident())
                                     .map(incident -> new Incident(
                                             incident.time(),
-                                            incident.what(),
-                                            each.name(),
-                                            each.moment().keys(),
-                                            each.isPinned(),
-                                            each.moment().time(),
+                                            incident.description(),
+                                            named.name(),
+                                            named.moment().keyCount(),
+                                            named.isPinned(),
+                                            named.moment().time(),
                                             incident.candidate())))
                             .toList(),
-                    backup.keep(),
-                    UploadNote.read(folder)
-                            .map(note -> new Upload(
-                                    note.lag(),
-                                    note.since(),
-                                    Optional.ofNullable(note.reaches()),
-                                    Optional.ofNullable(note.failingSince()),
-                                    note.failure())));
+                    backup.retention(),
+                    UploadStatus.read(folder)
+                            .map(status -> new Upload(
+                                    status.maxLag(),
+                                    status.configuredAt(),
+                                    Optional.ofNullable(status.restorableUntil()),
+                                    Optional.ofNullable(status.failingSince()),
+                                    status.failure())));
         } catch (OperatorNeededException e) {
-            throw e.forUser();
+            throw e.toApiException();
         }
     }
 }

@@ -1,7 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.StaleNote;
+import dev.lockstep.sync.internal.archive.StaleMarkerFile;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -9,16 +9,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the folder of a backup can restore. A moment is <em>sound</em> if all files that it needs are there with their sizes; their
- * checksums are not compared. Immutable.
+ * A summary of what a backup folder can restore. A <em>moment</em> is a recorded point in time. It is <em>sound</em> (restorable) if all
+ * files that it needs exist with the expected sizes; checksums are not verified. Immutable.
  *
- * @param deployment whose data it holds, without secrets
+ * @param deployment the URI of the source, without secrets
  * @param oldest the first sound moment; empty if there is none
  * @param latest the last sound moment; empty if there is none
  * @param moments the sound exact moments, oldest first
- * @param gaps the times since the oldest moment that cannot be restored, oldest first
- * @param bytes the size of all its files
- * @param damage a sentence for each file that is missing, has another size or cannot be parsed
+ * @param gaps the time ranges since the oldest moment that cannot be restored, oldest first
+ * @param bytes the total size of the files
+ * @param damage a message for each file that is missing, has the wrong size or cannot be parsed
  */
 public record BackupState(
         String deployment,
@@ -29,7 +29,7 @@ public record BackupState(
         long bytes,
         List<String> damage) {
 
-    /** An exact moment: all shards were in its state at once. */
+    /** An exact moment: a named point in time that is consistent across all shards. */
     public record Moment(String name, Instant time) {}
 
     /** A time without a sound moment, and its cause. */
@@ -42,28 +42,29 @@ public record BackupState(
     }
 
     /**
-     * Why the backup's latest moments lack the application's writes: its source is an abandoned server, or a copy whose {@link Sync} has
-     * stopped. The first sentence says what was seen, and the others what to do. Empty if the backup has seen neither.
+     * Returns why the latest moments lack the application's writes: the source is a server that the application no longer uses, or the
+     * target of a {@link Sync} that has stopped. The first sentence states the problem, the others the remedy. Empty if neither was
+     * detected.
      */
     public static Optional<String> staleReason(Path folder) {
-        return StaleNote.read(folder);
+        return StaleMarkerFile.read(folder);
     }
 
     /** As {@link #of}, but empty if the folder is missing, or no backup was ever started in it. */
     public static Optional<BackupState> find(Path folder) {
-        return BackupFolder.isAbsent(folder) ? Optional.empty() : Optional.of(of(folder));
+        return BackupFolder.isKnownNotBackup(folder) ? Optional.empty() : Optional.of(of(folder));
     }
 
     /**
-     * Looks at a folder. It compares no checksum of data and writes nothing, and a backup may be running.
+     * Reads the state of a folder. Verifies no data checksums, writes nothing, and is safe while a backup runs.
      *
-     * @throws SyncException if the folder is no backup, has a newer format, or cannot be read
+     * @throws SyncException if the folder is not a backup, has a newer format, or cannot be read
      */
     public static BackupState of(Path folder) {
         try {
             return BackupFolder.open(folder).state();
         } catch (OperatorNeededException e) {
-            throw e.forUser();
+            throw e.toApiException();
         }
     }
 }

@@ -1,19 +1,20 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.ByteBuffer;
 
 /**
- * How far a slot of a target has come in the stream of one source shard.
+ * The offset up to which one source shard's replication stream has been applied to a slot of the target.
  *
+ * @param generation identifies the snapshot that the stream follows
  * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public record Checkpoint(long generation, long offset) {
 
-    /** Whether a key is one that a copy keeps for itself in database 0 of its target. */
+    /** Whether this is one of the metadata keys that a copy stores in database 0 of its target. */
     public static boolean isOwn(ByteBuffer key) {
-        return OwnKeys.has(key);
+        return MetadataKeys.isMetadataKey(key);
     }
 
     @Override

@@ -1,6 +1,9 @@
 package dev.lockstep.sync;
 
-/** Receives the progress of a cut-over that a {@link CutOverOrder} has asked for. The cut-over may wait for it, so it must return soon. */
+/**
+ * Receives the progress of a cut-over (the final switch from source to target) requested by a {@link CutOverOrder}. Callbacks may block the
+ * cut-over, so they must return quickly.
+ */
 public interface CutOverListener {
 
     /** Ignores all events. */

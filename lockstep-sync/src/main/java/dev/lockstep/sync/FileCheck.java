@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a walk over every value and command of a backup, or of the files of servers, has found. It needs no server.
+ * The result of an offline integrity check that reads every value and command of a backup, or of RDB and AOF files.
  *
- * @param backup empty unless the path is the folder of a backup
- * @param bytes of the files, unpacked
- * @param keys in all snapshots
- * @param damage a sentence for each file that is missing, cut short or changed
+ * @param backup empty unless the path is a backup folder
+ * @param bytes the uncompressed size of the files
+ * @param keys the number of keys in all snapshots
+ * @param damage a message for each file that is missing, truncated or modified
  */
 public record FileCheck(
         Optional<BackupState> backup,
@@ -20,12 +20,13 @@ public record FileCheck(
         List<String> damage,
         List<String> warnings) {
 
-    /** The worst that was found. */
+    /** The most severe finding. */
     public enum Verdict {
+        /** No problem was found. */
         SOUND,
-        /** The files are whole, but some times cannot be restored. */
+        /** The files are intact, but some time ranges cannot be restored. */
         GAPS,
-        /** The backup has no moment that can be restored. */
+        /** The backup has no restorable point in time. */
         EMPTY,
         DAMAGED
     }
@@ -36,9 +37,9 @@ public record FileCheck(
     }
 
     /**
-     * Reads all files. A backup may be running meanwhile.
+     * Checks all files at the path. Safe while a backup runs.
      *
-     * @throws SyncException if the path has no files of a server, or they may not be read
+     * @throws SyncException if the path has no RDB or AOF files, or access is denied
      */
     public static FileCheck of(Path path, LoadListener listener) throws InterruptedException {
         return FolderCheck.of(path, listener).files();

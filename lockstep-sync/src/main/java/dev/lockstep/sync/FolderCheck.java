@@ -1,19 +1,19 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.load.FolderCheckRun;
+import dev.lockstep.sync.internal.load.FolderChecker;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Optional;
 
 /**
- * A {@link FileCheck}, with what a restore would bring back now. That is the question of a monitor.
+ * The integrity check of a folder, with the point in time that a restore would yield now. Intended for monitoring.
  *
- * @param restores the time of the latest moment, if a restore would take it and its files are whole; empty unless the path is a backup
+ * @param restores the latest restore point, if a restore would choose it and its files are intact; empty unless the path is a backup
  */
 public record FolderCheck(FileCheck files, Optional<Instant> restores) {
 
     /** As {@link FileCheck#of}. */
     public static FolderCheck of(Path path, LoadListener listener) throws InterruptedException {
-        return new FolderCheckRun(listener).check(path);
+        return new FolderChecker(listener).check(path);
     }
 }

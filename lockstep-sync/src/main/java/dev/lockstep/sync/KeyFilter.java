@@ -1,6 +1,6 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -32,9 +32,9 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
                 && exclude.stream().noneMatch(glob -> glob.matches(key));
     }
 
-    /** Whether the patterns select a key, and it is not one that a copy keeps for itself. */
+    /** Whether the patterns select a key, and it is not one of a copy's metadata keys. */
     public boolean takes(byte[] key) {
-        return !OwnKeys.has(ByteBuffer.wrap(key)) && means(key);
+        return !MetadataKeys.isMetadataKey(ByteBuffer.wrap(key)) && means(key);
     }
 
     /** The pattern for {@code SCAN MATCH}; null unless there is exactly one include pattern. */

@@ -11,15 +11,15 @@ import java.util.OptionalLong;
 import java.util.function.UnaryOperator;
 
 /**
- * Loads the files of servers into a deployment of any kind: snapshots, append-only folders, and the append-only files of servers
- * before 7.0. Immutable; every setter returns a new object.
+ * Loads Redis data files into a deployment of any topology: RDB snapshots, append-only folders, and the single AOF files of Redis before
+ * 7.0. Immutable; every setter returns a new object.
  *
  * <pre>{@code
  * Load.from(Path.of("dump.rdb")).to(Deployment.parse("redis-cluster://10.1.0.1")).run();
  * }</pre>
  *
- * <p>It reads all files before it changes the target. Nothing else may write the selected keys meanwhile, except
- * with {@link Existing#KEEP}.
+ * <p>All files are read before the target is changed. No other client may write the selected keys during the load, except with
+ * {@link Existing#KEEP}.
  */
 public final class Load {
 
@@ -40,9 +40,9 @@ public final class Load {
         this.listener = listener;
     }
 
-    /** @param asOf a time in the past, if each key is to have as long to live as it had at that time */
-    static Load of(LoadSource source, Deployment target, OptionalLong asOf) {
-        return of(source, target, new LoadOptions(asOf, true, false, false, false));
+    /** @param asOfMillis if present, each key gets the TTL that it had at this past epoch time */
+    static Load of(LoadSource source, Deployment target, OptionalLong asOfMillis) {
+        return of(source, target, new LoadOptions(asOfMillis, true, false, false, false));
     }
 
     private static Load of(LoadSource source, Deployment target, LoadOptions loadOptions) {
@@ -53,15 +53,15 @@ public final class Load {
         return new Load(
                 source,
                 target,
-                new CopyOptions().with(first -> first.existing = Existing.FAIL),
+                new CopyOptions().with(defaults -> defaults.existing = Existing.FAIL),
                 loadOptions,
                 LoadListener.NONE);
     }
 
     /**
-     * Names files, or folders that have them. Each may be packed by gzip.
+     * Chooses the files to load, or folders that contain them. Files may be gzip-compressed.
      *
-     * @throws IllegalArgumentException if there is none
+     * @throws IllegalArgumentException if no path is given
      */
     public static From from(Path... paths) {
         if (paths.length == 0) {
@@ -82,27 +82,27 @@ public final class Load {
         /** @throws IllegalArgumentException if its URI names a database */
         public Load to(Deployment target) {
             return of(
-                    LoadSource.at(paths),
+                    LoadSource.fromPaths(paths),
                     target,
                     new LoadOptions(OptionalLong.empty(), paths.size() == 1, false, false, false));
         }
     }
 
     /**
-     * Selects and maps keys, limits the rate, and allows losses, with the setters of a copy. Those that concern a living source have
-     * no effect. Unless {@link SyncSettings#existing} is set, a target that has one of the selected keys is refused; {@link
-     * Existing#REPLACE} removes them all before the load, and {@link Existing#KEEP} leaves them alone.
+     * Configures key selection and mapping, rate limits and allowed losses through the setters of {@link SyncSettings}. Settings for a live
+     * source have no effect. Unless {@link SyncSettings#existing} is set, a target that has any selected key is refused;
+     * {@link Existing#REPLACE} removes those keys before the load, and {@link Existing#KEEP} leaves them alone.
      *
-     * @throws IllegalArgumentException if the copy gets a name, or several databases become one
+     * @throws IllegalArgumentException if a copy name is set, or several databases are mapped to one
      */
     public Load with(UnaryOperator<SyncSettings> setters) {
-        // These settings need a source. A load passes its target, and never reads it back as one.
+        // SyncSettings requires a source. The target serves as a placeholder that is never read.
         SyncSettings next = setters.apply(new SyncSettings(target, target, options));
-        if (next.selection().own().isNamed()) {
+        if (next.selection().metadataKeys().isNamed()) {
             throw new IllegalArgumentException(
                     "Files are loaded once, so they need no --copy-name. Keep their keys apart with --map-prefix");
         }
-        if (next.selection().merges()) {
+        if (next.selection().mergesDatabases()) {
             throw new IllegalArgumentException("--map-database makes one database of several, whose keys could meet."
                     + " Choose one of them with --databases");
         }
@@ -130,8 +130,8 @@ public final class Load {
         return new Load(source, target, options, loadOptions.ignoringMemory(ignore), listener);
     }
 
-    public Load listener(LoadListener events) {
-        return new Load(source, target, options, loadOptions, events);
+    public Load listener(LoadListener newListener) {
+        return new Load(source, target, options, loadOptions, newListener);
     }
 
     /**
@@ -145,7 +145,7 @@ public final class Load {
         return new LoadRun(options, loadOptions, listener).run(source, target, true);
     }
 
-    /** As {@link #run}, but changes no data. It holds the target's lease meanwhile. */
+    /** A dry run of {@link #run}: changes no data, but holds the lease that keeps other loads and copies out of the target. */
     public LoadResult check() throws InterruptedException {
         return new LoadRun(options, loadOptions, listener).run(source, target, false);
     }

@@ -19,15 +19,18 @@ public interface LoadListener {
     /**
      * Called when a phase begins, and then a few times a second.
      *
-     * @param bytes how many unpacked bytes of the files this phase has done
-     * @param of how many there are; 0 while that is not known
+     * @param bytes the uncompressed bytes processed in this phase
+     * @param totalBytes the total to process; 0 while unknown
      */
-    default void progress(Phase phase, long bytes, long of) {}
+    default void progress(Phase phase, long bytes, long totalBytes) {}
 
-    /** Something is left out or is worth a look. Each text comes once, and is in the result too. */
+    /** Reports something that was skipped or needs attention. Each warning is reported once, and is also in the result. */
     default void warning(String text) {}
 
-    /** Called for each such key by the check, and by the load for those that the target gets meanwhile. A warning sums them up. */
+    /**
+     * Called for each existing key that {@link Existing#KEEP} leaves unchanged: during the check, or during the load if the key appears
+     * later. A warning summarizes them.
+     */
     default void kept(KeptKey key) {}
 
     /** The check cannot tell whether the data fit into the target's memory. A warning says why. */

@@ -4,14 +4,14 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What a {@link Load} has read and done.
+ * The result of a {@link Load}.
  *
- * @param files the file or the manifest of each server
- * @param bytes of the files, unpacked
- * @param keys in the snapshots, selected or not
- * @param commands in the append-only files
- * @param expired how many keys were dropped because their time had come
- * @param targetKeys how many keys the target has afterwards
+ * @param files the data file or AOF manifest of each server
+ * @param bytes the uncompressed size of the files
+ * @param keys the number of keys in the snapshots, selected or not
+ * @param commands the number of commands in the append-only files
+ * @param expired the number of keys dropped because they had expired
+ * @param targetKeys the number of keys in the target afterwards
  * @param damage where each damaged file was cut off; empty unless {@link Load#salvage} was set
  */
 public record LoadResult(

@@ -1,6 +1,9 @@
 package dev.lockstep.sync;
 
-/** How a named moment relates to the start of a loss. */
+/**
+ * How a suggested restore point relates to the start of a key loss. When a backup detects that its source has lost keys, it names one or
+ * more moments (points in time) as candidates to restore.
+ */
 public enum LossCandidate {
     /** The last moment before a flush, a restart or a quick deletion. */
     LAST,

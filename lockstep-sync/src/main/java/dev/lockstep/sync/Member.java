@@ -11,12 +11,13 @@ import java.util.regex.Pattern;
  */
 public record Member(int index, int count) {
 
+    /** The maximum number of members. */
     public static final int MOST = 1_000;
 
     /** A process that does all the work. */
     public static final Member ONLY = new Member(0, 1);
 
-    private static final Pattern TEXT = Pattern.compile("\\s*(\\d{1,9})\\s*/\\s*(\\d{1,9})\\s*");
+    private static final Pattern TEXT_PATTERN = Pattern.compile("\\s*(\\d{1,9})\\s*/\\s*(\\d{1,9})\\s*");
 
     /** @throws IllegalArgumentException if a number is out of its range */
     public Member {
@@ -35,19 +36,19 @@ public record Member(int index, int count) {
      * @throws IllegalArgumentException if it is something else
      */
     public static Member parse(String text) {
-        Matcher numbers = TEXT.matcher(text);
-        if (!numbers.matches()) {
+        Matcher matcher = TEXT_PATTERN.matcher(text);
+        if (!matcher.matches()) {
             throw new IllegalArgumentException(
                     "'" + text + "' is no member; expected its number and the number of members, such as 0/3");
         }
-        return new Member(Integer.parseInt(numbers.group(1)), Integer.parseInt(numbers.group(2)));
+        return new Member(Integer.parseInt(matcher.group(1)), Integer.parseInt(matcher.group(2)));
     }
 
     public boolean isOnly() {
         return count == 1;
     }
 
-    /** Whether this member gets an item if the items 1, 2, 3 and so on go to the members in turn. */
+    /** Whether this member gets the given item when items 1, 2, 3 and so on are assigned round-robin. */
     public boolean owns(int number) {
         return Math.floorMod(number - 1, count) == index;
     }

@@ -3,13 +3,13 @@ package dev.lockstep.sync;
 import java.util.List;
 
 /**
- * The findings about a source and a target before anything is copied, and what is to be expected. Immutable.
+ * The result of the checks on a source and a target before anything is copied. Immutable.
  *
- * @param findings of the source first, then of the target, then of both
+ * @param findings those about the source first, then the target, then both
  */
 public record Preflight(List<Finding> findings) {
 
-    /** What a finding means for the copy. */
+    /** The severity of a finding. */
     public enum Weight {
         /** All is well. */
         OK,
@@ -22,9 +22,9 @@ public record Preflight(List<Finding> findings) {
     /**
      * One finding.
      *
-     * @param seen what there is, and why it matters
+     * @param seen what was observed, and why it matters
      * @param advice what to do; empty if nothing has to be done
-     * @param unchecked whether it warns of a check that could not be made, or only in part; the copy may still fail for that cause
+     * @param unchecked whether the check could not be completed; the copy may still fail for that reason
      */
     public record Finding(Weight weight, String seen, String advice, boolean unchecked) {
 

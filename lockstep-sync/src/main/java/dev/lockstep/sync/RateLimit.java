@@ -11,20 +11,20 @@ import java.util.function.LongSupplier;
 @Deprecated
 public final class RateLimit {
 
-    private final RateLimiter limit;
+    private final RateLimiter limiter;
 
-    /** @param clock monotonic nanoseconds */
-    public RateLimit(long perSecond, LongSupplier clock) {
-        limit = new RateLimiter(perSecond, clock);
+    /** @param nanoClock monotonic nanoseconds */
+    public RateLimit(long perSecond, LongSupplier nanoClock) {
+        limiter = new RateLimiter(perSecond, nanoClock);
     }
 
-    /** Takes so many permits, and waits for their turn. */
-    public void take(long many) throws InterruptedException {
-        limit.take(many);
+    /** Acquires permits, blocking until they are available. */
+    public void take(long permits) throws InterruptedException {
+        limiter.acquire(permits);
     }
 
-    /** Takes so many permits, and returns the nanoseconds until their turn. */
-    public long reserve(long many) {
-        return limit.reserve(many);
+    /** Reserves permits, and returns the nanoseconds until they are available. */
+    public long reserve(long permits) {
+        return limiter.reserve(permits);
     }
 }

@@ -1,10 +1,10 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.MomentChoice;
+import dev.lockstep.sync.internal.archive.MomentSelector;
 import dev.lockstep.sync.internal.archive.RestorePoint;
-import dev.lockstep.sync.internal.load.RestoreSource;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.load.RestoreSource;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
 import java.nio.file.Path;
@@ -15,14 +15,15 @@ import java.util.OptionalLong;
 import java.util.function.Function;
 
 /**
- * One moment of a backup, to be loaded into a deployment of any kind, or written as the folders of servers. Immutable.
+ * Restores one <em>moment</em> (recorded point in time) of a backup, either into a deployment of any topology or as Redis data directories.
+ * Immutable.
  *
  * <pre>{@code
  * Restore.at(Path.of("backup"), Instant.parse("2026-12-22T14:30:00Z")).to(Deployment.parse("redis://10.1.0.1")).run();
  * }</pre>
  *
- * <p>The backup may be running meanwhile. Each method that chooses a moment throws a {@link SyncException} if the backup does not have
- * it; the message names the nearest ones.
+ * <p>Safe while the backup runs. Each method that chooses a moment throws a {@link SyncException} if the backup does not have it; the
+ * message names the nearest ones.
  */
 public final class Restore {
 
@@ -47,12 +48,12 @@ public final class Restore {
         return from(folder).named(name);
     }
 
-    /** For the rarer ways to choose a moment. */
+    /** Starts choosing a moment with advanced options. */
     public static Choice from(Path folder) {
         return new Choice(folder, 0, false);
     }
 
-    /** A backup whose moment is still to be named. Immutable. */
+    /** The options for choosing a moment. Immutable. */
     public static final class Choice {
         private final Path folder;
         private final int occurrence;
@@ -65,9 +66,10 @@ public final class Restore {
         }
 
         /**
-         * Which one is meant if the backup has a time or a name several times, as after its clock was set back.
+         * Chooses among several moments with the same time or name, for example after the clock was set back.
          *
-         * @throws IllegalArgumentException unless it counts from 1
+         * @param number the occurrence, counting from 1
+         * @throws IllegalArgumentException if it is less than 1
          */
         public Choice occurrence(int number) {
             if (number < 1) {
@@ -76,58 +78,66 @@ public final class Restore {
             return new Choice(folder, number, salvages);
         }
 
-        /** If the backup lacks the moment, takes each shard as far as it goes up to that time. {@link Restore#leftOut} then says how far. */
+        /**
+         * If the backup lacks the moment, restores each shard as close to that time as its data allows. {@link Restore#leftOut} describes
+         * what is missing.
+         */
         public Choice salvage(boolean salvage) {
             return new Choice(folder, occurrence, salvage);
         }
 
         /** As {@link Restore#latest}. */
         public Restore latest() {
-            return choose(MomentChoice::latest);
+            return choose(MomentSelector::latest);
         }
 
         /** As {@link Restore#at}. */
         public Restore at(Instant time) {
-            return choose(moments -> moments.at(time, occurrence));
+            return choose(selector -> selector.at(time, occurrence));
         }
 
         /** As {@link Restore#named}. */
         public Restore named(String name) {
-            return choose(moments -> moments.named(name, occurrence));
+            return choose(selector -> selector.named(name, occurrence));
         }
 
-        private Restore choose(Function<MomentChoice, RestorePoint> choice) {
+        private Restore choose(Function<MomentSelector, RestorePoint> choice) {
             try {
                 BackupFolder backup = BackupFolder.open(folder);
-                return new Restore(new RestoreSource(backup, new MomentChoice(backup, salvages).make(choice)));
+                return new Restore(new RestoreSource(backup, new MomentSelector(backup, salvages).select(choice)));
             } catch (OperatorNeededException e) {
-                throw e.forUser();
+                throw e.toApiException();
             }
         }
     }
 
-    /** Empty for a moment. After a {@link Choice#salvage} without one, a sentence for each part that is missing: the shards are of different times. */
+    /**
+     * Describes each missing part if {@link Choice#salvage} took effect, in which case the shards are restored to different times.
+     * Otherwise empty.
+     */
     public List<String> leftOut() {
-        return source.point().salvaged();
+        return source.point().salvageLosses();
     }
 
-    /** By the clock of the machine that made the backup. */
+    /** The time of the moment, by the clock of the machine that made the backup. */
     public Instant time() {
         return source.point().time();
     }
 
-    /** Whether all shards were in this state at once. If not, each was in its state a few milliseconds before {@link #time}. */
+    /**
+     * Whether the moment is consistent across all shards. If not, each shard's state dates from a few milliseconds before {@link #time}.
+     */
     public boolean isExact() {
         return source.point().exact();
     }
 
-    /** Empty for a moment by the clock. */
+    /** The name of the moment; empty for the periodic moments that are recorded every second. */
     public Optional<String> name() {
         return Optional.ofNullable(source.point().name());
     }
 
     /**
-     * A load in which keys expire at their true times. Those whose time has passed are gone.
+     * Returns a load that keeps the original expiry times. Keys that have expired since are dropped.
      *
      * @throws IllegalArgumentException if the target's URI names a database
      */
@@ -135,13 +145,14 @@ public final class Restore {
         return load(target, OptionalLong.empty());
     }
 
-    /** As {@link #to}, but each key and hash field has as long to live as it had at the moment. */
+    /** As {@link #to}, but each key and hash field gets the TTL that it had at the moment. */
     public Load asThenTo(Deployment target) {
         return load(target, OptionalLong.of(source.point().time().toEpochMilli()));
     }
 
-    private Load load(Deployment target, OptionalLong asOf) {
-        return Load.of(source, target, asOf).salvage(!source.point().salvaged().isEmpty());
+    private Load load(Deployment target, OptionalLong asOfMillis) {
+        return Load.of(source, target, asOfMillis)
+                .salvage(!source.point().salvageLosses().isEmpty());
     }
 
     /**
@@ -158,7 +169,7 @@ public final class Restore {
      * @throws SyncException if a file of the backup is damaged, or the folder cannot be written; it is empty then
      */
     public List<ServerFolder> into(Path folder, LoadListener listener) throws InterruptedException {
-        source.writeInto(folder, listener);
+        source.exportTo(folder, listener);
         return source.point().shards().stream()
                 .map(shard -> new ServerFolder(folder.resolve(shard.name()), SlotRange.text(shard.slots())))
                 .toList();

@@ -1,10 +1,10 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.copy.RunningCopy;
-import dev.lockstep.sync.internal.preflight.DryRun;
-import dev.lockstep.sync.internal.preflight.Waiting;
-import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.preflight.CheckRetrier;
+import dev.lockstep.sync.internal.preflight.DryRun;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
@@ -28,10 +28,10 @@ import java.util.function.Consumer;
  * killed, at any moment, the same copy resumes when it is started again. Its spool folder spares it a full copy. Thread-safe.
  */
 public final class Sync implements AutoCloseable {
-    private final long started;
+    private final long startNanos;
     private final RunningCopy copy;
 
-    /** Whether the caller last waited for the copy to catch up, with success. */
+    /** Whether the caller's most recent wait was a successful {@link #awaitInStep}. */
     private volatile boolean caughtUp;
 
     /** Names the source of a copy. {@link From#to} names the target. */
@@ -55,7 +55,7 @@ public final class Sync implements AutoCloseable {
     }
 
     private Sync(SyncSettings settings) throws InterruptedException {
-        this.started = System.nanoTime();
+        this.startNanos = System.nanoTime();
         this.copy = RunningCopy.start(
                 settings.source(), settings.target(), settings.options(), System::nanoTime, System::currentTimeMillis);
     }
@@ -67,18 +67,18 @@ public final class Sync implements AutoCloseable {
             Thread.currentThread().interrupt();
             throw new SyncException("Interrupted before the copy began", e);
         } catch (RuntimeException e) {
-            throw SyncException.atStart(e);
+            throw SyncException.fromStartupFailure(e);
         }
     }
 
     /** Checks both sides, and changes nothing. */
     static Preflight preflight(SyncSettings settings) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
-                ServerAccess source = Waiting.open(settings.source(), threads, "source");
-                ServerAccess target = Waiting.open(settings.target(), threads, "target")) {
+                ServerAccess source = CheckRetrier.open(settings.source(), threads, "source");
+                ServerAccess target = CheckRetrier.open(settings.target(), threads, "target")) {
             return new DryRun(source, target, settings.options(), System::currentTimeMillis).run();
         } catch (OperatorNeededException e) {
-            throw e.forUser();
+            throw e.toApiException();
         }
     }
 
@@ -89,55 +89,56 @@ public final class Sync implements AutoCloseable {
 
     /** The current progress. */
     public SyncProgress progress() {
-        return new SyncProgress(Duration.ofNanos(System.nanoTime() - started), copy.progress());
+        return new SyncProgress(Duration.ofNanos(System.nanoTime() - startNanos), copy.progress());
     }
 
     /**
-     * Waits until the target follows every shard of the source, and has once held everything that the source was last seen to have
-     * written. The source is asked at the start, and then at each heartbeat. A source that is copied key by key is asked at this call,
-     * unless an earlier call has returned false: this one takes over its request then, so that polling succeeds. If the answer came
-     * between the two calls, only a bound of less than a second accepts it.
+     * Waits until the target is in sync: every shard is live, and has caught up at least once with the source's last known offset. That
+     * offset is read at the start, and then at each heartbeat.
      *
-     * @return false if the bound passed first
+     * <p>A key-by-key copy instead requests a catch-up point at this call. If an earlier call timed out, this call reuses its request, so
+     * that polling succeeds. If that request completed between the two calls, it counts only if the timeout is less than a second.
+     *
+     * @return false on timeout
      * @throws SyncException if the copy has ended; the message says why
      */
-    public boolean awaitInStep(Duration bound) throws InterruptedException {
+    public boolean awaitInStep(Duration timeout) throws InterruptedException {
         caughtUp = false;
-        boolean inStep = copy.awaitInStep(bound);
-        caughtUp = inStep;
-        return inStep;
+        boolean inSync = copy.awaitInSync(timeout);
+        caughtUp = inSync;
+        return inSync;
     }
 
     /**
      * Waits until the copy fails, and reports its progress meanwhile.
      *
-     * @param every the time between two reports
+     * @param interval the time between two reports
      * @throws SyncException why the copy has ended
      */
-    public void await(Duration every, Consumer<SyncProgress> reports) throws InterruptedException {
+    public void await(Duration interval, Consumer<SyncProgress> reports) throws InterruptedException {
         caughtUp = false;
         while (true) {
-            copy.throwFailure();
+            copy.throwIfFailed();
             reports.accept(progress());
-            Thread.sleep(every.toMillis());
+            Thread.sleep(interval.toMillis());
         }
     }
 
     /**
-     * Ends the copy so that the application can switch to the target. Once the copy is in step, this pauses writes at every primary
-     * of the source, and applies the rest. Then {@code proof} checks that both sides are equal, and the copy's own keys are removed
-     * from the target. The source's writes stay paused for a while, in which the application must be pointed to the target.
+     * Ends the copy so that the application can switch to the target. Once the copy is in sync, this pauses writes at every source primary
+     * and applies the remaining ones. Then {@code proof} checks that both sides are equal, and the copy's metadata keys are removed from
+     * the target. The source's writes stay paused for {@code hold}, during which the application must be pointed to the target.
      *
-     * <p>With {@link Verify#liveProof} the pause is short, however many keys there are: nearly all are compared
-     * before it, and {@link #close} removes those own keys that do not disturb the application.
+     * <p>With {@link Verify#liveProof} the pause is short regardless of the number of keys: nearly all are compared before it, and metadata
+     * keys that do not disturb the application are left for {@link #close} to remove.
      *
-     * <p>If a step fails, or this thread is interrupted, the source accepts writes again: at once, or within 10 s at a primary that
-     * cannot be reached, or whose pause another client may share. The copy continues unless it has ended. If this process dies meanwhile,
-     * the source accepts writes again within 10 s, or after {@code hold} if that had begun. After a success only {@link #close} is left to do.
+     * <p>If a step fails or this thread is interrupted, the source accepts writes again: immediately, or within 10 s at a primary that is
+     * unreachable or that another client may also have paused. The copy continues unless it has ended. If this process dies, the source
+     * accepts writes again within 10 s, or after {@code hold} if that had begun. After a success, only {@link #close} remains to be called.
      *
      * @param hold how long the source's writes stay paused afterwards; at least 10 s
-     * @param steps receives a line for the user at each step
-     * @throws SyncException if the cut-over was called off, or the copy has ended
+     * @param steps receives a progress message at each step
+     * @throws SyncException if the cut-over was aborted, or the copy has ended
      */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
         caughtUp = false;
@@ -145,27 +146,27 @@ public final class Sync implements AutoCloseable {
     }
 
     /**
-     * Lets a {@link CutOverOrder} end this copy, such as that of {@code lockstep cut-over}. The copy then asks the target once a second,
-     * and cuts over on a thread of its own. If a cut-over fails, the copy goes on, and takes the next order. Call {@link
-     * #awaitOrderedCutOver} to learn of the end.
+     * Lets a {@link CutOverOrder}, such as that of {@code lockstep cut-over}, end this copy. The copy then polls the target for orders once
+     * a second, and cuts over on a background thread. After a failed cut-over it continues, and accepts the next order. Call
+     * {@link #awaitOrderedCutOver} to wait for the result.
      *
      * @param verify compares the copy's source and target, with the copy's filters and mappings
-     * @param listener receives what the order's sender receives, and why a cut-over has failed
+     * @param listener receives the same progress as the order's sender, and the reason for a failure
      * @throws IllegalStateException if the copy accepts orders already
      */
     public void acceptOrders(Verify verify, CutOverListener listener) {
-        copy.acceptOrders(verify::liveProof, listener);
+        copy.acceptCutOverRequests(verify::liveProof, listener);
     }
 
     /**
-     * Waits until an order has ended the copy by a successful cut-over. Then only {@link #close} is left to do.
+     * Waits until an order has ended the copy with a successful cut-over. Then only {@link #close} remains to be called.
      *
-     * @return empty if the bound passed first
+     * @return empty on timeout
      * @throws SyncException if the copy has ended in another way
      * @throws IllegalStateException unless the copy {@link #acceptOrders accepts orders}
      */
-    public Optional<OrderedCutOver> awaitOrderedCutOver(Duration bound) throws InterruptedException {
-        return copy.awaitOrderedCutOver(bound);
+    public Optional<OrderedCutOver> awaitOrderedCutOver(Duration timeout) throws InterruptedException {
+        return copy.awaitRequestedCutOver(timeout);
     }
 
     /**

@@ -20,7 +20,7 @@ public final class SyncException extends RuntimeException {
         // The internal exception only carries the flag. As a cause it would repeat the message.
         super(message, cause instanceof SourceLostDataException ? null : cause);
         this.sourceLostData = cause instanceof SourceLostDataException
-                || (cause instanceof SyncException earlier && earlier.sourceLostData);
+                || (cause instanceof SyncException syncCause && syncCause.sourceLostData);
     }
 
     /** Whether the copy refuses to go on because its source has lost its data. {@link SyncSettings#acceptLoss} lets it go on. */
@@ -36,12 +36,12 @@ public final class SyncException extends RuntimeException {
         return serverWasNotReady;
     }
 
-    /** The failure of a start, as users see it. */
-    static RuntimeException atStart(RuntimeException failure) {
-        RuntimeException seen = OperatorNeededException.forUser(failure);
-        if (seen instanceof SyncException own) {
-            own.serverWasNotReady = own.getCause() instanceof RetryLaterException;
+    /** Translates an internal startup failure into the exception that users see. */
+    static RuntimeException fromStartupFailure(RuntimeException failure) {
+        RuntimeException translated = OperatorNeededException.toApiException(failure);
+        if (translated instanceof SyncException syncException) {
+            syncException.serverWasNotReady = syncException.getCause() instanceof RetryLaterException;
         }
-        return seen;
+        return translated;
     }
 }

@@ -15,9 +15,9 @@ public interface SyncListener {
     /**
      * A new copy begins, and the target has keys that it did not write. Those that the source lacks will be removed.
      *
-     * @param atLeast how many keys there are, counted up to 100,000
+     * @param minKeyCount how many keys there are, counted up to 100,000
      */
-    default void replaces(long atLeast) {}
+    default void replaces(long minKeyCount) {}
 
     /**
      * A shard of the source holds no key, and the target does. Nothing is removed, since the source may be the wrong one, or have
@@ -28,27 +28,27 @@ public interface SyncListener {
     /**
      * The source has something that is not a key and cannot be copied, such as a search index. The copy goes on without it.
      *
-     * @param what what it is, and what to do at the target; reported once, and also logged as a warning
+     * @param message what it is, and what to do at the target; reported once, and also logged as a warning
      */
-    default void leftOut(String what) {}
+    default void leftOut(String message) {}
 
     /**
-     * The source refuses PSYNC, and is copied key by key. Called again only if the copy comes to learn of changes in another way.
+     * The source refuses PSYNC, and is copied key by key. Called again only if the method of change detection changes.
      *
-     * @param how why that is so, how the copy learns of changes, and what it promises; also logged as a warning
+     * @param message the reason, how changes are detected, and the resulting guarantees; also logged as a warning
      */
-    default void keyByKey(String how) {}
+    default void keyByKey(String message) {}
 
     /**
-     * A copy key by key lags for a key that is too large for how often it changes. Called once for each such key, and for at most 20.
+     * A key-by-key copy lags on a key that is too large for its rate of change. Called once per key, for at most 20 keys.
      *
-     * @param warning names the key, what a read of it costs the source, and the lag; also logged as a warning
+     * @param warning names the key, the cost of reading it, and the lag; also logged as a warning
      */
     default void hotKey(String warning) {}
 
-    /** A shard's copy is stalled, for a reason that may pass. Called again only for another reason. */
-    default void hindered(String shard, String why) {}
+    /** A shard's copy is stalled for a possibly transient reason. Called again only if the reason changes. */
+    default void hindered(String shard, String reason) {}
 
-    /** A shard's copy has ended without being stopped. The cause will not pass by itself. */
-    default void ended(String shard, RuntimeException why) {}
+    /** A shard's copy has failed permanently. */
+    default void ended(String shard, RuntimeException cause) {}
 }

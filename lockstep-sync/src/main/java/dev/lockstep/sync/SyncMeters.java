@@ -66,7 +66,7 @@ public final class SyncMeters implements MeterBinder {
         gauge(
                         "lockstep.sync.in.step",
                         "1 while the target holds all that the source was seen to have written",
-                        now -> now.isInStep() ? 1 : 0)
+                        current -> current.isInStep() ? 1 : 0)
                 .register(registry);
         gauge("lockstep.sync.keys", "Keys of the latest snapshots that have been copied", sum(Lane::keys))
                 .register(registry);
@@ -83,15 +83,15 @@ public final class SyncMeters implements MeterBinder {
                 .description(description);
     }
 
-    private static ToDoubleFunction<SyncProgress> sum(ToLongFunction<Lane> figure) {
-        return now -> now.lanes().stream().mapToLong(figure).sum();
+    private static ToDoubleFunction<SyncProgress> sum(ToLongFunction<Lane> metric) {
+        return current -> current.lanes().stream().mapToLong(metric).sum();
     }
 
-    private static double lagSeconds(SyncProgress now) {
-        return now.lanes().stream().mapToLong(Lane::lagMillis).max().orElse(0) / 1_000.0;
+    private static double lagSeconds(SyncProgress current) {
+        return current.lanes().stream().mapToLong(Lane::lagMillis).max().orElse(0) / 1_000.0;
     }
 
     private static ToDoubleFunction<SyncProgress> count(Predicate<Lane> condition) {
-        return now -> now.lanes().stream().filter(condition).count();
+        return current -> current.lanes().stream().filter(condition).count();
     }
 }

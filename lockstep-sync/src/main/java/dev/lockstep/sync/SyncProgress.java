@@ -4,10 +4,11 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * The progress of a copy at one moment. Immutable.
+ * A snapshot of the progress of a {@link Sync}. Immutable.
  *
- * @param elapsed since this process started the copy
- * @param lanes one for each shard of the source. A member has those that it follows, or one named "no slots"
+ * @param elapsed the time since this process started the copy
+ * @param lanes the progress of each source shard. If several processes share the copy, only this process's shards, or one entry named "no
+ *     slots"
  */
 public record SyncProgress(Duration elapsed, List<Lane> lanes) {
 
@@ -21,28 +22,28 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
         CONNECTING,
         /** Its snapshot is being copied. */
         FULL_COPY,
-        /** The writes since the snapshot are being applied. Expiry times in the target are far later than at the source. */
+        /** The writes since the snapshot are being applied. Expiry times in the target are temporarily far later than at the source. */
         CATCH_UP,
-        /** The target follows. */
+        /** The target has caught up, and applies writes as they arrive. */
         LIVE
     }
 
     /**
-     * One source shard.
+     * The progress of one source shard.
      *
-     * <p>If the source is copied key by key, the snapshot stands for what rounds have read, and has no total. The offsets count the
-     * bytes of the names of changed keys, for all shards together, and a unit is one read of a changed key.
+     * <p>In a key-by-key copy, the snapshot figures count what full scans have read, and have no total. The offsets count the bytes of the
+     * names of changed keys, over all shards, and a unit is one read of a changed key.
      *
-     * @param shard its name
-     * @param snapshotBytes how much of the snapshot has been copied
-     * @param snapshotTotal how large the snapshot is; -1 as long as the source has not announced it
-     * @param keys how many keys of the snapshot
-     * @param applied the replication offset up to which the target holds everything
-     * @param written the replication offset up to which the source has written, as far as this process knows
-     * @param units how many commands and transactions have been applied since the start
+     * @param shard the shard's name
+     * @param snapshotBytes the snapshot bytes copied
+     * @param snapshotTotal the size of the snapshot; -1 until the source has announced it
+     * @param keys the snapshot keys copied
+     * @param applied the replication offset up to which the target has everything
+     * @param written the source's last known replication offset
+     * @param units the commands and transactions applied since the start
      * @param lagMillis how long the oldest known write has been waiting to be applied
-     * @param trouble what stalls the copy or keeps it from becoming live, as text for the user; empty if nothing does
-     * @param isOnlyDelayed whether the copy goes on applying writes, so that the trouble only says why it is not live yet
+     * @param trouble a message that says what stalls the copy or keeps it from becoming live; empty if nothing does
+     * @param isOnlyDelayed whether writes are still being applied, so that {@code trouble} only explains why the copy is not live yet
      */
     public record Lane(
             String shard,
@@ -82,7 +83,7 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
             return Math.max(0, written - applied);
         }
 
-        /** Whether the target follows, and nothing waits. */
+        /** Whether the shard is live, with no lag and no problem. */
         boolean isInStep() {
             return phase == Phase.LIVE && lagBytes() == 0 && trouble.isEmpty();
         }

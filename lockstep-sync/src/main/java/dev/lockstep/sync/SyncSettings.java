@@ -1,11 +1,11 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.key.KeyMap;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.sync.internal.key.KeyMapping;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;
@@ -44,15 +44,15 @@ public final class SyncSettings {
      * is created if missing. The same copy, restarted with the same folder, resumes from its contents.
      */
     public SyncSettings spool(Path folder) {
-        return with(next -> next.spool = folder);
+        return with(next -> next.spoolRoot = folder);
     }
 
     /** How many bytes that folder may take for each shard of the source; 8 GiB if not set. */
-    public SyncSettings spoolBytes(long most) {
-        if (most < 1 << 20) {
-            throw new IllegalArgumentException("A spool of " + most + " bytes; expected at least 1 MiB");
+    public SyncSettings spoolBytes(long maxBytes) {
+        if (maxBytes < 1 << 20) {
+            throw new IllegalArgumentException("A spool of " + maxBytes + " bytes; expected at least 1 MiB");
         }
-        return with(next -> next.spoolBytes = most);
+        return with(next -> next.maxSpoolBytes = maxBytes);
     }
 
     /**
@@ -71,7 +71,7 @@ public final class SyncSettings {
     public SyncSettings existing(Existing existing) {
         return with(next -> {
             next.existing = Objects.requireNonNullElse(existing, Existing.REPLACE);
-            next.emptiesTarget = existing == Existing.REPLACE || existing == Existing.WIPE;
+            next.allowsEmptySource = existing == Existing.REPLACE || existing == Existing.WIPE;
         });
     }
 
@@ -84,13 +84,13 @@ public final class SyncSettings {
     }
 
     /**
-     * Copies a source that has lost its data, and so removes that data from the target too. If not set, a copy that has been
-     * live ends with a {@link SyncException} when its source comes back with a new history and less than half of the keys.
+     * Copies a source that has lost its data, and so removes that data from the target too. If not set, a copy that has been live fails
+     * with a {@link SyncException} when its source comes back with a new replication ID and less than half of the keys.
      *
-     * <p>It holds for each shard until that is live again: a later loss ends the copy as usual.
+     * <p>This applies to each shard until it is live again: a later loss ends the copy as usual.
      */
     public SyncSettings acceptLoss(boolean accept) {
-        return with(next -> next.acceptsLoss = accept);
+        return with(next -> next.acceptsSourceDataLoss = accept);
     }
 
     /**
@@ -99,18 +99,19 @@ public final class SyncSettings {
      */
     public SyncSettings overwriteCutOver(Instant time) {
         Objects.requireNonNull(time);
-        return with(next -> next.overwritesCutOver = time);
+        return with(next -> next.overwritesCutOverUpTo = time);
     }
 
     /**
-     * Allows the copy to drop these parts of values if the target cannot hold them: {@code field-expiry}, {@code member-expiry},
-     * {@code released-entries}, {@code duplicate-ids}. If not set, the copy ends at such a value and names the word.
+     * Allows the copy to drop these parts of values if the target does not support them: {@code field-expiry}, {@code member-expiry},
+     * {@code released-entries}, {@code duplicate-ids}. If not set, the copy fails at such a value, and the message gives the name to pass
+     * here.
      *
-     * @throws IllegalArgumentException if a word is none of these
+     * @throws IllegalArgumentException if a name is none of these
      */
-    public SyncSettings lose(String... words) {
-        Set<Loss> losses = Arrays.stream(words).map(Loss::named).collect(Collectors.toUnmodifiableSet());
-        return with(next -> next.losses = losses);
+    public SyncSettings lose(String... lossNames) {
+        Set<Loss> losses = Arrays.stream(lossNames).map(Loss::named).collect(Collectors.toUnmodifiableSet());
+        return with(next -> next.allowedLosses = losses);
     }
 
     /**
@@ -135,7 +136,7 @@ public final class SyncSettings {
      * @throws IllegalArgumentException if it is blank
      */
     public SyncSettings psyncCommand(String name) {
-        return with(next -> next.psync = next.psync.with(name));
+        return with(next -> next.psyncName = next.psyncName.with(name));
     }
 
     /**
@@ -143,7 +144,7 @@ public final class SyncSettings {
      * nodes that were named.
      */
     public SyncSettings psyncCommand(NodeAddress node, String name) {
-        return with(next -> next.psync = next.psync.with(node, name));
+        return with(next -> next.psyncName = next.psyncName.with(node, name));
     }
 
     /** How the source is copied; {@link Way#AUTO} if not set. A copy that has begun by {@code PSYNC} cannot go on key by key. */
@@ -156,12 +157,12 @@ public final class SyncSettings {
      * stay unchanged.
      */
     public SyncSettings include(String... patterns) {
-        return choosing(selection().databases(), selection().keys().including(patterns));
+        return withSelection(selection().databases(), selection().filter().including(patterns));
     }
 
     /** Leaves out keys that match one of these patterns, also if they match one of {@link #include}. */
     public SyncSettings exclude(String... patterns) {
-        return choosing(selection().databases(), selection().keys().excluding(patterns));
+        return withSelection(selection().databases(), selection().filter().excluding(patterns));
     }
 
     /**
@@ -173,7 +174,7 @@ public final class SyncSettings {
         if (numbers.stream().anyMatch(number -> number < 0)) {
             throw new IllegalArgumentException("The number of a database is 0 or more; got " + numbers);
         }
-        return choosing(numbers, selection().keys());
+        return withSelection(numbers, selection().filter());
     }
 
     /**
@@ -183,7 +184,7 @@ public final class SyncSettings {
      * @throws IllegalArgumentException if a number is negative, or the database is mapped already
      */
     public SyncSettings mapDatabase(int from, int to) {
-        return mapping(selection().map().withDatabase(from, to));
+        return withKeyMap(selection().mapping().withDatabase(from, to));
     }
 
     /**
@@ -193,7 +194,7 @@ public final class SyncSettings {
      * @throws IllegalArgumentException if it could give a key the same name as another call does
      */
     public SyncSettings mapPrefix(String from, String to) {
-        return mapping(selection().map().withPrefix(from, to));
+        return withKeyMap(selection().mapping().withPrefix(from, to));
     }
 
     /**
@@ -204,40 +205,39 @@ public final class SyncSettings {
      * @throws IllegalArgumentException unless the name has 1 to 40 of ASCII's letters and digits, '_', '.' and '-'
      */
     public SyncSettings copyName(String name) {
-        return with(next -> next.selection = new Selection(
-                selection().databases(), selection().keys(), selection().map(), OwnKeys.named(name)));
+        return with(next -> next.selection = new KeySelection(
+                selection().databases(), selection().filter(), selection().mapping(), MetadataKeys.named(name)));
     }
 
-    private SyncSettings mapping(KeyMap map) {
-        return with(next -> next.selection = new Selection(
-                selection().databases(), selection().keys(), map, selection().own()));
+    private SyncSettings withKeyMap(KeyMapping map) {
+        return with(next -> next.selection = new KeySelection(
+                selection().databases(), selection().filter(), map, selection().metadataKeys()));
     }
 
-    private SyncSettings choosing(Set<Integer> databases, KeyFilter keys) {
-        return with(next -> next.selection =
-                new Selection(databases, keys, selection().map(), selection().own()));
+    private SyncSettings withSelection(Set<Integer> databases, KeyFilter keys) {
+        return with(next -> next.selection = new KeySelection(
+                databases, keys, selection().mapping(), selection().metadataKeys()));
     }
 
     /**
-     * The most keys of the snapshot, and later commands of the stream, that all source shards together send per second. 0, the
-     * default, means no limit.
+     * The maximum number of snapshot keys and stream commands sent per second, over all source shards. 0, the default, means no limit.
      *
      * @throws IllegalArgumentException if it is negative
      */
-    public SyncSettings keysPerSecond(long most) {
-        return with(next -> next.keysPerSecond = rate(most));
+    public SyncSettings keysPerSecond(long maxPerSecond) {
+        return with(next -> next.keysPerSecond = requireValidRate(maxPerSecond));
     }
 
-    /** As {@link #keysPerSecond}, but how many bytes. */
-    public SyncSettings bytesPerSecond(long most) {
-        return with(next -> next.bytesPerSecond = rate(most));
+    /** As {@link #keysPerSecond}, but limits bytes. */
+    public SyncSettings bytesPerSecond(long maxPerSecond) {
+        return with(next -> next.bytesPerSecond = requireValidRate(maxPerSecond));
     }
 
-    private static long rate(long most) {
-        if (most < 0) {
-            throw new IllegalArgumentException("A rate is a number per second, 0 for no limit; got " + most);
+    private static long requireValidRate(long maxPerSecond) {
+        if (maxPerSecond < 0) {
+            throw new IllegalArgumentException("A rate is a number per second, 0 for no limit; got " + maxPerSecond);
         }
-        return most;
+        return maxPerSecond;
     }
 
     /** The listener for the copy's events; none if not set. */
@@ -256,7 +256,7 @@ public final class SyncSettings {
      * @throws SyncException if the target is another process's, or cannot be copied to
      */
     public Sync start() {
-        return Sync.start(ofCopy());
+        return Sync.start(validateForCopy());
     }
 
     /**
@@ -267,22 +267,22 @@ public final class SyncSettings {
      * @throws SyncException if both are the same, or one does not answer
      */
     public Preflight preflight() throws InterruptedException {
-        return Sync.preflight(ofCopy());
+        return Sync.preflight(validateForCopy());
     }
 
-    private SyncSettings ofCopy() {
+    private SyncSettings validateForCopy() {
         if (options.existing == Existing.KEEP) {
             throw new SyncException(
                     "--existing keep is for a restore or a load of files: a copy that follows its source must"
                             + " be the only writer of its keys. Choose fail or replace, or take a backup and restore it");
         }
         if (!options.member.isOnly()) {
-            requireFitForMembers();
+            validateMemberSettings();
         }
         return this;
     }
 
-    private void requireFitForMembers() {
+    private void validateMemberSettings() {
         if (source.mode() != Deployment.Mode.CLUSTER) {
             throw new SyncException("Members share the shards of a cluster, and the source " + source
                     + " has one shard. Leave out --member, or name the source with redis-cluster://");
@@ -309,12 +309,12 @@ public final class SyncSettings {
         return target;
     }
 
-    /** See {@link CopyOptions#checkEvery}. */
-    SyncSettings checkEvery(Duration pause) {
-        return with(next -> next.checkEvery = pause);
+    /** See {@link CopyOptions#checkInterval}. */
+    SyncSettings checkInterval(Duration interval) {
+        return with(next -> next.checkInterval = interval);
     }
 
-    Selection selection() {
+    KeySelection selection() {
         return options.selection;
     }
 

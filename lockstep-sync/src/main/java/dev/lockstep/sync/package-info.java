@@ -1,9 +1,9 @@
 /**
- * Keeps one deployment exactly equal to another, of any kind and sharding, and proves that it is.
+ * Keeps one Redis deployment identical to another, whatever their topologies and sharding, and verifies the result.
  *
- * <p>Each source shard sends a snapshot and then a stream of commands. Both go to a spool at once, are cut without being decoded,
- * and are applied to the target together with their position. So a copy that is interrupted at any moment resumes from the position
- * in the target.
+ * <p>Each source shard sends a snapshot and then a command stream. Both are buffered on disk as they arrive, split without being decoded,
+ * and applied to the target together with their replication position. An interrupted copy therefore resumes from the position stored in the
+ * target.
  */
 @NullMarked
 package dev.lockstep.sync;

@@ -7,7 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.archive.MadeBackup;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
@@ -283,7 +283,7 @@ class BackupNightIT {
         slow.start();
         Awaitility.await()
                 .atMost(RunningBackup.BOUND)
-                .until(() -> String.valueOf(target.primary().command("GET", OwnKeys.UNNAMED.unfinishedLoad()))
+                .until(() -> String.valueOf(target.primary().command("GET", MetadataKeys.UNNAMED.unfinishedLoadKey()))
                         .contains(selection));
         slow.interrupt();
         slow.join();

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.command.CommandText;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.KeyPlaces;
+import dev.lockstep.sync.internal.command.KeyPositions;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.command.RespSocket;
-import dev.lockstep.sync.internal.preflight.NeededRights;
+import dev.lockstep.sync.internal.preflight.RequiredCommands;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -59,14 +59,14 @@ class CommandTableIT {
     @Test
     void every_write_with_keys_has_an_example_that_is_held_against_the_server() {
         Set<String> examples = new HashSet<>();
-        NeededRights.WRITES
+        RequiredCommands.WRITES
                 .lines()
                 .forEach(line -> examples.add(Objects.requireNonNull(ReplicatedCommand.of(words(line)))
-                        .words()));
+                        .commandName()));
         Set<String> sent = Arrays.stream(ReplicatedCommand.values())
-                .filter(command -> command.keys() != KeyPlaces.NONE)
+                .filter(command -> command.keyPositions() != KeyPositions.NONE)
                 .filter(command -> command != ReplicatedCommand.BITCONVERT && command != ReplicatedCommand.BITROAROP)
-                .map(ReplicatedCommand::words)
+                .map(ReplicatedCommand::commandName)
                 .collect(Collectors.toSet());
 
         assertThat(examples).isEqualTo(sent);
@@ -77,13 +77,13 @@ class CommandTableIT {
         Releases.assumeRedis7("6.2 refuses the examples that have newer options");
         List<String> wrong = new ArrayList<>();
         int compared = 0;
-        for (String line : NeededRights.WRITES.lines().toList()) {
-            CommandWords example = words(line);
+        for (String line : RequiredCommands.WRITES.lines().toList()) {
+            RespCommand example = words(line);
             ReplicatedCommand command = Objects.requireNonNull(ReplicatedCommand.of(example));
             if (((List<?>) Objects.requireNonNull(server.ok("COMMAND", "INFO", example.text(0)))).get(0) == null) {
                 continue;
             }
-            String known = CommandText.at(example, command.keys().of(example));
+            String known = CommandText.at(example, command.keyPositions().indexesIn(example));
             String told = getKeys(line);
             if (!known.equals(told)) {
                 wrong.add(line + ": " + known + ", and the server says " + told);

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import io.lettuce.core.KeyScanCursor;
 import io.lettuce.core.KeyValue;
 import io.lettuce.core.RedisClient;
@@ -92,7 +92,7 @@ final class Comparison implements AutoCloseable {
             do {
                 KeyScanCursor<byte[]> page = get(node.scan(cursor, ScanArgs.Builder.limit(PAGE)));
                 List<byte[]> own = new ArrayList<>(page.getKeys());
-                own.removeIf(key -> OwnKeys.has(ByteBuffer.wrap(key)));
+                own.removeIf(key -> MetadataKeys.isMetadataKey(ByteBuffer.wrap(key)));
                 if (missingOnly) {
                     missing(own, here, there, found);
                 } else {

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -158,7 +158,7 @@ class CutOverIT {
             Awaitility.await().atMost(Duration.ofSeconds(8)).until(() -> load.acknowledged[0].get() > acknowledged + 5);
             load.end();
             SyncIT.assertEqual(source, target);
-            assertThat(target.primary().command("EXISTS", OwnKeys.UNNAMED.records()))
+            assertThat(target.primary().command("EXISTS", MetadataKeys.UNNAMED.recordsKey()))
                     .isEqualTo(1L);
         }
     }
@@ -206,7 +206,7 @@ class CutOverIT {
                     .isInstanceOf(SyncException.class)
                     .hasMessageContaining("The source may have taken writes again: ")
                     .hasMessageContaining("The cut-over is called off");
-            assertThat(target.primary().command("EXISTS", OwnKeys.UNNAMED.records()))
+            assertThat(target.primary().command("EXISTS", MetadataKeys.UNNAMED.recordsKey()))
                     .isEqualTo(1L);
         }
     }

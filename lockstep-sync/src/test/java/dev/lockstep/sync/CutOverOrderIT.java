@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
@@ -95,7 +95,7 @@ class CutOverOrderIT {
             assertThat(fresh.primaries().stream()
                             .flatMap(node -> ((List<?>) node.command("KEYS", "lockstep:*")).stream()))
                     .map(String::valueOf)
-                    .containsExactly(OwnKeys.marks());
+                    .containsExactly(MetadataKeys.cutOverMarksKey());
             assertThatThrownBy(CutOverOrder.to(at(fresh))::give).hasMessageContaining("has ended the copy already");
 
             Copies.fill(fresh, "later:", 20, 10);
@@ -144,7 +144,8 @@ class CutOverOrderIT {
                 assertThat(first.verification().differences())
                         .extracting(Difference::key)
                         .containsExactly("a:3");
-                assertThat(target.primary().command("EXISTS", OwnKeys.marks())).isEqualTo(0L);
+                assertThat(target.primary().command("EXISTS", MetadataKeys.cutOverMarksKey()))
+                        .isEqualTo(0L);
 
                 target.primary().command("DEL", "lockstep:ck:a:{1bz}"); // as the command advises
                 await().atMost(BOUND)
@@ -187,7 +188,8 @@ class CutOverOrderIT {
                 application.shutdownNow();
                 assertThat(sync.awaitOrderedCutOver(Duration.ZERO)).isEmpty();
                 Copies.awaitInStep(sync, BOUND);
-                assertThat(target.primary().command("EXISTS", OwnKeys.marks())).isEqualTo(0L);
+                assertThat(target.primary().command("EXISTS", MetadataKeys.cutOverMarksKey()))
+                        .isEqualTo(0L);
             }
         } finally {
             application.shutdownNow();
@@ -207,7 +209,7 @@ class CutOverOrderIT {
                         logOfSync.add(line);
                         if (line.contains("holds all") && target.primary().command("GET", "key:1") != null) {
                             // Only the hand-over reads it, after the copier has stopped.
-                            target.primary().command("HDEL", OwnKeys.UNNAMED.checkpoints(0), "1:sign:record");
+                            target.primary().command("HDEL", MetadataKeys.UNNAMED.checkpointKey(0), "1:sign:record");
                         }
                     }
                 });
@@ -279,7 +281,7 @@ class CutOverOrderIT {
                     Copies.slow("redis://127.0.0.1:" + target.primary().directPort()));
             try (Sync cutOff = takingOrders(source, target)) {
                 target.clientLink(target.primary()).cut();
-                target.primary().command("DEL", OwnKeys.UNNAMED.owner()); // as if the lease had run out
+                target.primary().command("DEL", MetadataKeys.UNNAMED.leaseOwnerKey()); // as if the lease had run out
                 try (Sync successor = takingOrders(
                         Sync.from(at(source)).to(direct).spool(spool), Verify.between(at(source), direct))) {
                     CutOverOrder.to(direct).give();

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
@@ -56,7 +56,7 @@ class ExistingIT {
             assertThat(target.primaries()).as("it was gone on with").allMatch(server -> server.calls("FLUSHALL") == 1);
 
             // As after a kill before the first source shard was written down, of which some nodes had been emptied.
-            there.send("DEL", OwnKeys.UNNAMED.records());
+            there.send("DEL", MetadataKeys.UNNAMED.recordsKey());
             there.send("SET", "extra", "1");
             there.flush();
             copy(settings);
@@ -83,7 +83,8 @@ class ExistingIT {
             assertThatThrownBy(() -> copy(settings))
                     .as("it was not taken for a copy")
                     .isInstanceOf(SyncException.class);
-            assertThat(there.command("EXISTS", OwnKeys.UNNAMED.records())).isEqualTo(0L);
+            assertThat(there.command("EXISTS", MetadataKeys.UNNAMED.recordsKey()))
+                    .isEqualTo(0L);
 
             there.command("FLUSHALL");
             copy(settings);

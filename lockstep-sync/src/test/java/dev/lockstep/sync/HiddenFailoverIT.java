@@ -67,7 +67,7 @@ class HiddenFailoverIT {
             Copies.fill(full, "key:", 2_000, 10);
             Copies.fill(empty, "key:", 1, 10);
             try (Sync sync =
-                    Copies.inStep(copy(service.uri(), target.uri()).checkEvery(Duration.ofMillis(100)), BOUND)) {
+                    Copies.inStep(copy(service.uri(), target.uri()).checkInterval(Duration.ofMillis(100)), BOUND)) {
                 service.moveTo(empty.primary());
                 await().atMost(BOUND)
                         .untilAsserted(() -> assertThatThrownBy(() -> sync.awaitInStep(Duration.ofMillis(100)))

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -77,7 +77,8 @@ class KeyRepairIT {
                 checkMended(source, target);
                 Awaitility.await()
                         .atMost(BOUND)
-                        .untilAsserted(() -> assertThat(target.primary().command("SCARD", OwnKeys.UNNAMED.doubts()))
+                        .untilAsserted(() -> assertThat(
+                                        target.primary().command("SCARD", MetadataKeys.UNNAMED.suspectKeysKey()))
                                 .isEqualTo(0L));
                 Copies.awaitInStep(sync, BOUND);
             }
@@ -147,7 +148,12 @@ class KeyRepairIT {
             writer.flush();
             start(source, target).close();
             there.send("SET", "in doubt", "something else");
-            there.send("SADD", OwnKeys.UNNAMED.doubts(), "1 0 in doubt", "1 1 in doubt", "2 0 of another shard");
+            there.send(
+                    "SADD",
+                    MetadataKeys.UNNAMED.suspectKeysKey(),
+                    "1 0 in doubt",
+                    "1 1 in doubt",
+                    "2 0 of another shard");
             there.send("SELECT", "1");
             there.send("DEL", "in doubt");
             there.flush();
@@ -156,7 +162,8 @@ class KeyRepairIT {
                 Copies.awaitInStep(sync, BOUND);
                 Awaitility.await()
                         .atMost(BOUND)
-                        .untilAsserted(() -> assertThat(target.primary().command("SCARD", OwnKeys.UNNAMED.doubts()))
+                        .untilAsserted(() -> assertThat(
+                                        target.primary().command("SCARD", MetadataKeys.UNNAMED.suspectKeysKey()))
                                 .isEqualTo(1L));
             }
         }

@@ -7,7 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.RespSocket;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
@@ -87,7 +87,7 @@ class KeywiseIT {
 
     static Map<String, String> contents(LocalDeployment deployment, int databases) {
         Map<String, String> all = Contents.of(deployment, databases, 0);
-        all.keySet().removeIf(key -> key.startsWith("0 " + OwnKeys.PREFIX));
+        all.keySet().removeIf(key -> key.startsWith("0 " + MetadataKeys.PREFIX));
         return all;
     }
 

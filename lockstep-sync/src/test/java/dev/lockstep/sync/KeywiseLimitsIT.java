@@ -10,8 +10,8 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 class KeywiseLimitsIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
-    private static final OwnKeys OWN = Selection.ALL.own();
+    private static final MetadataKeys OWN = KeySelection.ALL.metadataKeys();
 
     @TempDir
     Path spool;
@@ -67,10 +67,10 @@ class KeywiseLimitsIT {
             }
 
             // What a crash leaves of a value. No round looks at the copy's own keys in database 0.
-            run(target, "RPUSH " + OWN.part(5) + " a");
-            target.primary().command("HSET", OWN.parts(), "0 5 5", "");
+            run(target, "RPUSH " + OWN.largeValueTempKey(5) + " a");
+            target.primary().command("HSET", OWN.largeValueRegistryKey(), "0 5 5", "");
             try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
-                assertThat(target.primary().command("EXISTS", OWN.part(5), OWN.parts()))
+                assertThat(target.primary().command("EXISTS", OWN.largeValueTempKey(5), OWN.largeValueRegistryKey()))
                         .isEqualTo(0L);
                 run(source, "SETRANGE text 2000000 x");
                 assertThatThrownBy(() -> sync.awaitInStep(BOUND)).hasMessageContainingAll("text", "proto-max-bulk-len");
@@ -185,7 +185,7 @@ class KeywiseLimitsIT {
                     .to(Deployment.parse(target.uri() + Copies.SLOW))
                     .spool(spool)
                     .listener(listener)
-                    .checkEvery(Duration.ofMillis(50));
+                    .checkInterval(Duration.ofMillis(50));
             try (Sync sync = Copies.inStep(settings, BOUND)) {
                 long scans = source.primary().calls("scan");
                 Awaitility.await()

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.topology.internal.KeySlot;
@@ -198,7 +198,7 @@ class KeywiseSharesIT {
     }
 
     private static List<Integer> numbers(LocalDeployment target) {
-        return ((List<?>) target.primary(0).command("HKEYS", OwnKeys.UNNAMED.records()))
+        return ((List<?>) target.primary(0).command("HKEYS", MetadataKeys.UNNAMED.recordsKey()))
                 .stream()
                         .map(String::valueOf)
                         .filter(field -> field.matches("\\d+"))

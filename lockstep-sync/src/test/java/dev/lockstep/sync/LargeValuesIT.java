@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class LargeValuesIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
-    private static final Pattern RENAME = Pattern.compile("RENAME\r\n\\$\\d+\r\n" + OwnKeys.PREFIX);
+    private static final Pattern RENAME = Pattern.compile("RENAME\r\n\\$\\d+\r\n" + MetadataKeys.PREFIX);
     /** Lua for 3,500 elements {@code e} of 400 bytes, or a number in every tenth place. */
     private static final String EACH =
             "for i = 1, 3500 do local e = '' for j = 1, 10 do e = e .. redis.sha1hex(i .. '.' .. j) end"
@@ -219,7 +219,7 @@ class LargeValuesIT {
                 copying.destroyForcibly().waitFor();
             }
             run(source, "FLUSHALL", "SET small 2");
-            run(target, "DEL " + OwnKeys.UNNAMED.owner()); // instead of waiting for the lease to end
+            run(target, "DEL " + MetadataKeys.UNNAMED.leaseOwnerKey()); // instead of waiting for the lease to end
             try (Sync sync =
                     Copies.slow(source, target, folder.resolve("another")).start()) {
                 Copies.awaitInStep(sync, BOUND);

@@ -9,7 +9,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.SyncProgress.Phase;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -53,7 +53,7 @@ class LoadIT {
 
             SyncIT.assertEqual(source, target);
             assertThat(result.targetKeys()).isEqualTo(source.primary().command("DBSIZE"));
-            assertThat(Copies.count(target, OwnKeys.PREFIX)).isZero();
+            assertThat(Copies.count(target, MetadataKeys.PREFIX)).isZero();
         }
     }
 

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.internal.InfoText;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -252,7 +252,7 @@ class LoadMemoryIT {
     @Test
     void theKeysOfAKilledLoadAreRemovedFromAFullServer() throws Exception {
         Copies.fill(target, "lockstep:load:{06S}:session:", 8_000, 1_000);
-        server.command("SET", OwnKeys.UNNAMED.owner(), "a living process");
+        server.command("SET", MetadataKeys.UNNAMED.leaseOwnerKey(), "a living process");
         limit(used() - 1_000_000);
         Load load = loadOf(Existing.KEEP, repeated(4_000, "SET cart:# $"));
 
@@ -260,7 +260,7 @@ class LoadMemoryIT {
         assertThatThrownBy(load::run).hasMessageContaining("a living process");
         assertThat(server.command("DBSIZE")).isEqualTo(8_001L);
 
-        server.command("PEXPIRE", OwnKeys.UNNAMED.owner(), "1500");
+        server.command("PEXPIRE", MetadataKeys.UNNAMED.leaseOwnerKey(), "1500");
         assertThat(load.run().targetKeys()).isEqualTo(4_000);
     }
 

@@ -12,7 +12,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisExtension;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.ByteArrayOutputStream;
@@ -151,7 +151,7 @@ class LoadTargetIT {
 
     @Test
     void theWritesOfAnEarlierCopyOrLoadAreLoaded() throws Exception {
-        String own = OwnKeys.UNNAMED.checkpoints(0);
+        String own = MetadataKeys.UNNAMED.checkpointKey(0);
         server.command("RPUSH", own + ":part", "a");
         server.command("SET", own + ":owner", "another");
         Path file = saved(

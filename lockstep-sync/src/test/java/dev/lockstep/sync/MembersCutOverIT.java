@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.Verify;
@@ -60,11 +60,11 @@ class MembersCutOverIT {
         }
         all.close();
         Map<String, String> handedOver = Contents.of(target, 1, 0);
-        handedOver.remove("0 " + OwnKeys.marks());
+        handedOver.remove("0 " + MetadataKeys.cutOverMarksKey());
         assertThat(handedOver).isEqualTo(Contents.of(source, 1, 0));
         assertThat(target.primaries().stream().flatMap(node -> ((List<?>) node.command("KEYS", "lockstep:*")).stream()))
                 .map(String::valueOf)
-                .containsExactly(OwnKeys.marks());
+                .containsExactly(MetadataKeys.cutOverMarksKey());
     }
 
     @Tag("long")

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.topology.SlotRange;
 import java.nio.file.Path;
@@ -63,7 +63,7 @@ class MembersIT {
                 }
             }
             assertThat(Copies.fullCopies(source.primaries())).matches("(sync_full:1)+");
-            assertThat(target.primary().command("HGET", OwnKeys.UNNAMED.records(), "format"))
+            assertThat(target.primary().command("HGET", MetadataKeys.UNNAMED.recordsKey(), "format"))
                     .hasToString("2");
         }
     }
@@ -169,13 +169,13 @@ class MembersIT {
             count(source);
             SyncSettings settings = Copies.slow(source, target, spool);
             try (Members all = new Members(settings, 3)) {
-                Object deal = target.primary().command("GET", OwnKeys.UNNAMED.deal());
+                Object deal = target.primary().command("GET", MetadataKeys.UNNAMED.slotAssignmentKey());
                 target.primary().command("FLUSHALL");
                 SyncIT.assertEqual(source, target);
                 all.awaitInStep();
-                assertThat(target.primary().command("GET", OwnKeys.UNNAMED.deal()))
+                assertThat(target.primary().command("GET", MetadataKeys.UNNAMED.slotAssignmentKey()))
                         .isEqualTo(deal);
-                assertThat(target.primary().command("HGET", OwnKeys.UNNAMED.records(), "format"))
+                assertThat(target.primary().command("HGET", MetadataKeys.UNNAMED.recordsKey(), "format"))
                         .hasToString("3");
             }
         }
@@ -215,7 +215,7 @@ class MembersIT {
                 SyncIT.assertEqual(source, target);
                 all.awaitInStep();
                 assertThat(Copies.count(target, "counter:")).isBetween(1, 99);
-                assertThat((List<?>) target.primary().command("KEYS", OwnKeys.UNNAMED.owner() + ":*"))
+                assertThat((List<?>) target.primary().command("KEYS", MetadataKeys.UNNAMED.leaseOwnerKey() + ":*"))
                         .hasSize(3);
             }
         }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
@@ -88,7 +88,7 @@ class ResumeIT {
 
     /** Which full copy the target goes back to. */
     private static String generation(LocalDeployment target) {
-        return String.valueOf(target.primary().command("HGET", OwnKeys.UNNAMED.records(), "1"))
+        return String.valueOf(target.primary().command("HGET", MetadataKeys.UNNAMED.recordsKey(), "1"))
                 .split(" ", 2)[0];
     }
 

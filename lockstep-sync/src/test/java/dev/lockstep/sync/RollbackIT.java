@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.contentOf;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -33,7 +33,7 @@ class RollbackIT {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             Copies.inStep(Copies.slow(source, target, spool), BOUND).close();
-            assertThat(((List<?>) target.primary().command("HKEYS", OwnKeys.UNNAMED.records()))
+            assertThat(((List<?>) target.primary().command("HKEYS", MetadataKeys.UNNAMED.recordsKey()))
                             .stream().map(String::valueOf))
                     .containsExactlyInAnyOrder("1", "selection", "source", "begun", "format");
         }
@@ -133,7 +133,7 @@ class RollbackIT {
                 runOlder(source, target, 1);
                 assertThat(Copies.count(target, "later:")).isZero();
             }
-            for (Object key : (List<?>) target.primary().command("KEYS", OwnKeys.PREFIX + "*")) {
+            for (Object key : (List<?>) target.primary().command("KEYS", MetadataKeys.PREFIX + "*")) {
                 target.primary().command("DEL", String.valueOf(key));
             }
             runOlder(source, target, 0);
@@ -144,7 +144,7 @@ class RollbackIT {
     private void runOlder(LocalDeployment source, LocalDeployment target, int exitCode)
             throws IOException, InterruptedException {
         if (System.getProperty("lockstep.older-jar").contains("471e93b")) {
-            String line = "HDEL '" + OwnKeys.UNNAMED.records() + "' source begun format";
+            String line = "HDEL '" + MetadataKeys.UNNAMED.recordsKey() + "' source begun format";
             assertThat(Path.of("../docs/upgrade.md"))
                     .content(StandardCharsets.UTF_8)
                     .contains(line);

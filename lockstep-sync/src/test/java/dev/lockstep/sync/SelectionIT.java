@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -34,18 +34,18 @@ class SelectionIT {
 
     /** What is selected of the source, and what the target has of its own. */
     private static void assertSelected(
-            LocalDeployment source, LocalDeployment target, Selection selection, Map<String, String> own) {
+            LocalDeployment source, LocalDeployment target, KeySelection selection, Map<String, String> own) {
         int databases = target.primaries().size() > 1 ? 1 : 3;
         Awaitility.await().atMost(BOUND).untilAsserted(() -> {
             Map<String, String> wanted = new TreeMap<>(Contents.of(source, 3, 0));
             wanted.keySet()
                     .removeIf(key -> !key.equals("functions")
-                            && !selection.takes(
+                            && !selection.selects(
                                     Integer.parseInt(key.substring(0, 1)),
                                     key.substring(2).getBytes(java.nio.charset.StandardCharsets.ISO_8859_1)));
             wanted.putAll(own);
             Map<String, String> seen = Contents.of(target, databases, 0);
-            seen.keySet().removeIf(key -> key.startsWith("0 " + OwnKeys.PREFIX));
+            seen.keySet().removeIf(key -> key.startsWith("0 " + MetadataKeys.PREFIX));
             assertThat(seen).isEqualTo(wanted);
         });
     }
@@ -101,7 +101,7 @@ class SelectionIT {
                     Map.of("0 out:1", "string until 4102444800000: own", "0 in:hidden", "string until -1: own");
             SyncSettings settings =
                     settings(source, target).include("in:*").exclude("*hidden").existing(Existing.REPLACE);
-            Selection selection = settings.selection();
+            KeySelection selection = settings.selection();
             try (Sync sync = settings.start()) {
                 Copies.awaitInStep(sync, BOUND);
                 assertSelected(source, target, selection, own);

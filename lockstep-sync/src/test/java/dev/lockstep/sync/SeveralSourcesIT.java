@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult.Verdict;
 import dev.lockstep.topology.Deployment;
@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SeveralSourcesIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
-    private static final String REGISTER = OwnKeys.UNNAMED.records();
+    private static final String REGISTER = MetadataKeys.UNNAMED.recordsKey();
 
     @TempDir
     Path spool;
@@ -78,7 +78,7 @@ class SeveralSourcesIT {
             Contents.of(one, 1, 0).forEach((key, value) -> expected.put(key.replaceFirst(" ", " a:"), value));
             Contents.of(two, 1, 0).forEach((key, value) -> expected.put(key.replaceFirst(" ", " b:"), value));
             Map<String, String> found = new TreeMap<>(Contents.of(target, 1, 0));
-            found.keySet().removeIf(key -> key.contains(OwnKeys.PREFIX) || !key.startsWith("0 "));
+            found.keySet().removeIf(key -> key.contains(MetadataKeys.PREFIX) || !key.startsWith("0 "));
             expected.keySet().removeIf(key -> !key.startsWith("0 ")); // function libraries
             assertThat(found).isEqualTo(expected);
         });
@@ -144,7 +144,7 @@ class SeveralSourcesIT {
                     });
                     assertThat(end.done()).isTrue();
                 }
-                assertThat(Copies.count(target, OwnKeys.PREFIX + "a:")).isZero();
+                assertThat(Copies.count(target, MetadataKeys.PREFIX + "a:")).isZero();
                 assertThat(listed(target)).isEqualTo("[copy:b]");
                 two.primary().command("SET", "last", "1");
                 awaitBoth(target);
@@ -155,7 +155,7 @@ class SeveralSourcesIT {
                 assertThat(second.cutOver(BOUND, proof, step -> {}).done()).isTrue();
             }
             assertThat(Copies.fullCopies(two.primaries())).isEqualTo("sync_full:1");
-            assertThat(Copies.count(target, OwnKeys.PREFIX)).isZero();
+            assertThat(Copies.count(target, MetadataKeys.PREFIX)).isZero();
         }
     }
 
@@ -202,7 +202,7 @@ class SeveralSourcesIT {
             Copies.inStep(Copies.slow(one, target, spool).include("key:*"), BOUND)
                     .close();
             assertRefused(copy("b", two, target), "a copy without a name");
-            assertThat(Copies.count(target, OwnKeys.PREFIX + "b:")).isZero();
+            assertThat(Copies.count(target, MetadataKeys.PREFIX + "b:")).isZero();
         }
     }
 
@@ -313,7 +313,7 @@ class SeveralSourcesIT {
                 Writer writer = new Writer(target)) {
             Copies.fill(one, "key:", 10, 5);
             writer.send("SELECT", "1");
-            writer.send("SET", OwnKeys.named("b").part(0), "half");
+            writer.send("SET", MetadataKeys.named("b").largeValueTempKey(0), "half");
             writer.send("SET", "stale", "1");
             writer.flush();
             SyncSettings named = Copies.slow(one, target, spool).copyName("a");

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
@@ -66,7 +66,7 @@ class SharedTargetIT {
 
     private static Map<String, String> data(LocalDeployment of, int databases) {
         Map<String, String> data = new TreeMap<>(Contents.of(of, databases, 0));
-        data.keySet().removeIf(key -> key.startsWith("0 " + OwnKeys.PREFIX) || key.equals("functions"));
+        data.keySet().removeIf(key -> key.startsWith("0 " + MetadataKeys.PREFIX) || key.equals("functions"));
         return data;
     }
 
@@ -161,9 +161,9 @@ class SharedTargetIT {
             expected.putAll(others);
             Awaitility.await().atMost(BOUND).until(() -> data(target, 3), expected::equals);
         }
-        assertThat(String.valueOf(target.primary().command("HKEYS", OwnKeys.UNNAMED.records())))
+        assertThat(String.valueOf(target.primary().command("HKEYS", MetadataKeys.UNNAMED.recordsKey())))
                 .contains("copy:a", "copy:b");
-        assertThat(Copies.count(target, OwnKeys.named("b").records())).isOne();
+        assertThat(Copies.count(target, MetadataKeys.named("b").recordsKey())).isOne();
     }
 
     @Test
@@ -174,7 +174,7 @@ class SharedTargetIT {
         first.primary().command("SET", "key", "1");
         run(prefixed("a", first, middle));
         // Each of the two servers has a copy 'b', which builds a large value in database 1.
-        String part = OwnKeys.named("b").part(0);
+        String part = MetadataKeys.named("b").largeValueTempKey(0);
         String set = "redis.call('SELECT', 1) redis.call('SET', KEYS[1], ARGV[1])";
         last.primary().command("EVAL", set, "1", part, "of the last");
         middle.primary().command("EVAL", set, "1", part, "in the snapshot");
@@ -182,7 +182,7 @@ class SharedTargetIT {
         middle.primary().command("EVAL", set, "1", part, "in the stream");
         first.primary().command("SET", "later", "1");
         Awaitility.await().atMost(BOUND).until(() -> Copies.count(last, "a:") == 2);
-        assertThat(Copies.count(last, OwnKeys.named("a").prefix())).isZero();
+        assertThat(Copies.count(last, MetadataKeys.named("a").prefix())).isZero();
         assertThat(last.primary()
                         .command("EVAL", "redis.call('SELECT', 1) return redis.call('GET', KEYS[1])", "1", part))
                 .hasToString("of the last");
@@ -239,7 +239,7 @@ class SharedTargetIT {
                         .start()
                         .close())
                 .hasMessageContaining("keys already");
-        assertThat(Copies.count(target, OwnKeys.PREFIX)).isZero();
+        assertThat(Copies.count(target, MetadataKeys.PREFIX)).isZero();
     }
 
     @Test

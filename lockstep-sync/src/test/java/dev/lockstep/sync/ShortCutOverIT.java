@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
@@ -112,7 +112,7 @@ class ShortCutOverIT {
                     assertThat(results).singleElement().matches(result -> result.keys() >= 5_000);
                 }
                 assertThat(Contents.of(target, 1, 0)).isEqualTo(Contents.of(source, 1, 0));
-                assertThat(Copies.count(target, OwnKeys.PREFIX)).isZero();
+                assertThat(Copies.count(target, MetadataKeys.PREFIX)).isZero();
             } finally {
                 over.set(true);
                 source.primaries().forEach(primary -> primary.command("CLIENT", "UNPAUSE"));
@@ -152,7 +152,7 @@ class ShortCutOverIT {
                 });
                 Releases.endPauseOfRedis6(source);
                 assertThat(source.primary().command("SET", "after", "1")).isEqualTo("OK");
-                assertThat(target.primary().command("EXISTS", OwnKeys.UNNAMED.records()))
+                assertThat(target.primary().command("EXISTS", MetadataKeys.UNNAMED.recordsKey()))
                         .isEqualTo(1L);
             }
         }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.topology.SlotRange;
@@ -46,10 +46,10 @@ class SourceSlotsIT {
     /** Waits until the lane of one slot is the only one that has another. */
     private static void awaitTaken(LocalDeployment target, int slot, int with) {
         Awaitility.await().atMost(BOUND).until(() -> {
-            List<?> told = (List<?>) target.primary(0).command("HVALS", OwnKeys.UNNAMED.records());
+            List<?> told = (List<?>) target.primary(0).command("HVALS", MetadataKeys.UNNAMED.recordsKey());
             List<BitSet> have = told.stream()
                     .filter(text -> String.valueOf(text).startsWith("generation="))
-                    .map(text -> SlotRange.toSet(ShardRecord.parse(1, String.valueOf(text), OwnKeys.UNNAMED)
+                    .map(text -> SlotRange.toSet(ShardRecord.parse(1, String.valueOf(text), MetadataKeys.UNNAMED)
                             .slots()))
                     .filter(slots -> slots.get(slot))
                     .toList();

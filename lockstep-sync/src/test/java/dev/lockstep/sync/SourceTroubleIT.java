@@ -74,8 +74,8 @@ class SourceTroubleIT {
                     writer.send("SET", "key", "value");
                     writer.flush();
                     Awaitility.await()
-                            .atMost(SourceSettings.of("", false, System::currentTimeMillis, PsyncName.USUAL)
-                                    .silence()
+                            .atMost(SourceSettings.of("", false, System::currentTimeMillis, PsyncName.DEFAULT)
+                                    .idleTimeout()
                                     .dividedBy(2))
                             .until(() -> target.primary().command("GET", "key") != null);
                 } finally {

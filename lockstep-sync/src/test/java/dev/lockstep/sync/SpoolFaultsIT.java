@@ -175,7 +175,7 @@ class SpoolFaultsIT {
             Path generation = onlyFile("snapshot.rdb").getParent();
             Awaitility.await()
                     .atMost(BOUND)
-                    .until(() -> SpoolRecord.read(generation).snapshot() > 0);
+                    .until(() -> SpoolRecord.read(generation).snapshotBytes() > 0);
         }
         Path snapshot = onlyFile("snapshot.rdb");
         flip(snapshot, Files.size(snapshot) / 2);

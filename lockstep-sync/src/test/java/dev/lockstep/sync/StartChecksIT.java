@@ -10,7 +10,7 @@ import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.local.internal.log.LogLines;
-import dev.lockstep.sync.internal.preflight.Waiting;
+import dev.lockstep.sync.internal.preflight.CheckRetrier;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;
@@ -111,7 +111,7 @@ class StartChecksIT {
 
     @Test
     void aBusyTargetIsAwaitedAndThenChecked() throws Exception {
-        try (LogLines log = new LogLines(Waiting.class.getName());
+        try (LogLines log = new LogLines(CheckRetrier.class.getName());
                 LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone()
                         .config("lua-time-limit", "1")

@@ -8,10 +8,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import io.lettuce.core.RedisClient;
@@ -79,7 +79,7 @@ class StreamsIT {
             RdbFormat own = RdbFormat.ofPayload(redis.dump(key));
             for (RdbFormat form : Stream.of(9, 10, 11, 12, 13, 80)
                     .map(RdbFormat::new)
-                    .filter(own::knows)
+                    .filter(own::supports)
                     .toList()) {
                 for (String payload : List.of(OF_8_6, OF_8_8)) {
                     redis.del(key);

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -44,7 +44,7 @@ class SyncIT {
 
     private static Map<String, String> contents(LocalDeployment deployment) {
         Map<String, String> all = Contents.of(deployment, deployment.primaries().size() > 1 ? 1 : 2, 0);
-        all.keySet().removeIf(key -> key.startsWith("0 " + OwnKeys.PREFIX));
+        all.keySet().removeIf(key -> key.startsWith("0 " + MetadataKeys.PREFIX));
         return all;
     }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,7 +31,9 @@ class TargetRestartIT {
 
     private static ShardRecord record(LocalDeployment target) {
         return ShardRecord.parse(
-                1, String.valueOf(target.primary(0).command("HGET", OwnKeys.UNNAMED.records(), "1")), OwnKeys.UNNAMED);
+                1,
+                String.valueOf(target.primary(0).command("HGET", MetadataKeys.UNNAMED.recordsKey(), "1")),
+                MetadataKeys.UNNAMED);
     }
 
     /** Waits until the copy has recorded that the target has everything, so that it would apply nothing again. */

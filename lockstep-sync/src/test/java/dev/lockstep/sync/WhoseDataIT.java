@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -138,11 +138,12 @@ class WhoseDataIT {
                 assertThatThrownBy(back::start)
                         .isInstanceOf(SyncException.class)
                         .hasMessageContaining("The source is itself a copy of the target")
-                        .hasMessageContaining(OwnKeys.PREFIX);
+                        .hasMessageContaining(MetadataKeys.PREFIX);
                 assertThat(back.preflight().isClear()).isFalse();
                 a.primary().command("INCR", "n");
                 await().atMost(BOUND).until(() -> "1".equals(get(b, "n")));
-                assertThat(a.primary().command("KEYS", OwnKeys.PREFIX + "*")).isEqualTo(List.of());
+                assertThat(a.primary().command("KEYS", MetadataKeys.PREFIX + "*"))
+                        .isEqualTo(List.of());
             }
             try (Sync there = settings(a, b).start()) {
                 there.cutOver(Duration.ofSeconds(10), () -> true, text -> {});

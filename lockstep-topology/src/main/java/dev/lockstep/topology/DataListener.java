@@ -2,16 +2,20 @@ package dev.lockstep.topology;
 
 import java.time.Duration;
 
-/** Takes what the primaries of a {@link TopologyMonitor} say about their data. The monitor's thread calls it, so it must not block. */
+/**
+ * Receives the {@code INFO} replies with key counts that a {@link TopologyMonitor} periodically fetches from each primary. Called on the
+ * monitor's thread, so it must not block.
+ */
 public interface DataListener {
 
-    /** The time between two questions to a primary. A new primary, and one on a new connection, is asked at once. */
+    /** The polling interval. A new primary, or one on a new connection, is polled at once. */
     Duration interval();
 
     /**
-     * Takes one answer.
+     * Called with each reply.
      *
-     * @param info one reply to {@code INFO}, with the sections keyspace and commandstats if the server has them; empty if it refuses
+     * @param info the {@code INFO} text, with the sections keyspace and commandstats if the server has them; empty if it rejects the
+     *     command
      */
     void answered(NodeAddress primary, String info);
 }

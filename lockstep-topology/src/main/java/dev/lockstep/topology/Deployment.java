@@ -57,11 +57,11 @@ public final class Deployment {
 
     /** As {@link #parse(String)} with the given environment. */
     public static Deployment parse(String uri, Map<String, String> environment) {
-        DeploymentUri.Parsed parsed = new DeploymentUri(uri).read(environment);
+        DeploymentUri.Parsed parsed = new DeploymentUri(uri).parse(environment);
         Builder builder = parsed.builder();
         builder.login = parsed.login();
         builder.sentinelLogin = parsed.sentinelLogin();
-        builder.firstSeedWrites = parsed.hasReaderEndpoint();
+        builder.firstSeedIsWriter = parsed.hasReaderEndpoint();
         return builder.keyPassword(parsed.keyPassword()).build();
     }
 
@@ -79,7 +79,7 @@ public final class Deployment {
         return settings.mode;
     }
 
-    /** The first addresses to ask, in the order given: sentinels in mode SENTINEL, else data nodes. */
+    /** The addresses from which discovery starts, in the order given: sentinels in mode SENTINEL, else data nodes. */
     public List<NodeAddress> seeds() {
         return settings.seeds;
     }
@@ -115,7 +115,7 @@ public final class Deployment {
     /** The provider that gives the user and password of the data nodes for each new connection. */
     @SuppressWarnings("deprecation") // released API
     public RedisCredentialsProvider credentials() {
-        return settings.login.credentials().within(settings.connectTimeout);
+        return settings.login.credentials().withTimeout(settings.connectTimeout);
     }
 
     /** Asks {@link #credentials()} for the user and password of a new connection to a data node. */
@@ -147,9 +147,11 @@ public final class Deployment {
         return settings.connectTimeout;
     }
 
-    /** How often a healthy data node is asked where it stands; default 250 ms. A client asks once a second, unless this is set. */
+    /**
+     * How often a healthy data node is polled for its role and offset; default 250 ms. A client polls once a second, unless this is set.
+     */
     public Duration heartbeat() {
-        return settings.heartbeat == null ? Builder.HEARTBEAT : settings.heartbeat;
+        return settings.heartbeat == null ? Builder.DEFAULT_HEARTBEAT : settings.heartbeat;
     }
 
     /** Whether {@link #socketTimeout()} was set, also if to its default. */
@@ -166,26 +168,26 @@ public final class Deployment {
         return settings.heartbeat != null;
     }
 
-    /** False for the settings of a proxy that takes only commands for data: no HELLO, no CLIENT and no INFO. */
+    /** Whether connections send the usual handshake. False for a proxy that accepts only data commands: no HELLO, CLIENT or INFO. */
     public boolean isGreeted() {
-        return settings.greeted;
+        return settings.handshakeEnabled;
     }
 
-    Deployment withoutGreeting() {
-        Builder plain = toBuilder();
-        plain.greeted = false;
-        return plain.build();
+    Deployment withoutHandshake() {
+        Builder builder = toBuilder();
+        builder.handshakeEnabled = false;
+        return builder.build();
     }
 
     Deployment withoutDefaultUser() {
-        Builder plain = toBuilder();
-        plain.login = settings.login.withoutDefaultUser();
-        return plain.build();
+        Builder builder = toBuilder();
+        builder.login = settings.login.withoutDefaultUser();
+        return builder.build();
     }
 
     /** Whether the first seed is the endpoint for writes, and the other one that for reads. */
-    boolean firstSeedWrites() {
-        return settings.firstSeedWrites;
+    boolean isFirstSeedWriter() {
+        return settings.firstSeedIsWriter;
     }
 
     Deployment asCluster() {
@@ -217,7 +219,10 @@ public final class Deployment {
         return settings.minimumSentinels;
     }
 
-    /** Whether a client holds its calls while its primary is {@linkplain TopologyWatcher#isolatedPrimary isolated}; default false. */
+    /**
+     * Whether a client makes its calls wait while its primary is {@linkplain TopologyWatcher#isolatedPrimary isolated}, that is, may have
+     * been replaced behind a network partition; default false.
+     */
     public boolean holdWhenIsolated() {
         return settings.holdWhenIsolated;
     }
@@ -232,7 +237,7 @@ public final class Deployment {
         return LettuceSettings.uri(this, address, settings.sentinelLogin, sentinelTls(), 0);
     }
 
-    /** One sentinel as a single server, to which this process speaks as it does to the sentinels of this deployment. */
+    /** A standalone deployment that addresses one sentinel, with the sentinel credentials and TLS settings of this one. */
     public Deployment sentinelAsServer(NodeAddress sentinel) {
         Builder server = new Builder(settings, Mode.STANDALONE);
         server.seeds = List.of(sentinel);
@@ -240,7 +245,7 @@ public final class Deployment {
         server.login = settings.sentinelLogin;
         server.sentinelLogin = Login.NONE;
         server.tls = sentinelTls();
-        server.keys = settings.sentinelKeys;
+        server.sslCustomizer = settings.sentinelSslCustomizer;
         server.sentinelTlsDiffers = false;
         server.primaryName = null;
         return server.build();
@@ -253,28 +258,29 @@ public final class Deployment {
      * been executed. It sets no time limits of its own either, since a call's limit spans several attempts.
      */
     public ClientOptions clientOptions() {
-        return options(settings.keys);
+        return options(settings.sslCustomizer);
     }
 
     /** As {@link #clientOptions()}, for sentinels. */
     ClientOptions sentinelOptions() {
-        return options(settings.sentinelKeys);
+        return options(settings.sentinelSslCustomizer);
     }
 
-    private ClientOptions options(@Nullable Consumer<SslContextBuilder> keys) {
-        return LettuceSettings.options(this, settings.login.isRenewed() || settings.sentinelLogin.isRenewed(), keys);
+    private ClientOptions options(@Nullable Consumer<SslContextBuilder> sslCustomizer) {
+        return LettuceSettings.options(
+                this, settings.login.isRenewed() || settings.sentinelLogin.isRenewed(), sslCustomizer);
     }
 
     /** The URI of this deployment, passwords masked; settings that only a builder has are left out. */
     @Override
     public String toString() {
-        return DeploymentUri.print(this, settings.login, settings.sentinelLogin);
+        return DeploymentUri.format(this, settings.login, settings.sentinelLogin);
     }
 
     /** Collects the settings of a {@link Deployment}. Not thread-safe. */
     public static final class Builder {
 
-        private static final Duration HEARTBEAT = Duration.ofMillis(250);
+        private static final Duration DEFAULT_HEARTBEAT = Duration.ofMillis(250);
 
         private final Mode mode;
         private List<NodeAddress> seeds = List.of();
@@ -288,17 +294,17 @@ public final class Deployment {
         private boolean hasSocketTimeout;
         private boolean hasConnectTimeout;
         private @Nullable Duration heartbeat;
-        private boolean greeted = true;
-        private boolean firstSeedWrites;
+        private boolean handshakeEnabled = true;
+        private boolean firstSeedIsWriter;
         private @Nullable String clientName;
         private @Nullable Tls tls;
         private @Nullable Tls sentinelTls;
         private boolean sentinelTlsDiffers;
         private TlsSource tlsSource = new TlsSource(null, () -> null);
-        /** The content of the files of {@code tls}; null until they are read. */
-        private @Nullable Consumer<SslContextBuilder> keys;
+        /** Installs the certificates and key of {@code tls}; null until they are loaded. */
+        private @Nullable Consumer<SslContextBuilder> sslCustomizer;
 
-        private @Nullable Consumer<SslContextBuilder> sentinelKeys;
+        private @Nullable Consumer<SslContextBuilder> sentinelSslCustomizer;
         private UnaryOperator<NodeAddress> addressTranslation = UnaryOperator.identity();
         private int minimumSentinels = 1;
         private boolean holdWhenIsolated;
@@ -320,24 +326,24 @@ public final class Deployment {
             hasSocketTimeout = other.hasSocketTimeout;
             hasConnectTimeout = other.hasConnectTimeout;
             heartbeat = other.heartbeat;
-            greeted = other.greeted;
-            firstSeedWrites = other.firstSeedWrites;
+            handshakeEnabled = other.handshakeEnabled;
+            firstSeedIsWriter = other.firstSeedIsWriter;
             clientName = other.clientName;
             tls = other.tls;
             sentinelTls = other.sentinelTls;
             sentinelTlsDiffers = other.sentinelTlsDiffers;
             tlsSource = other.tlsSource;
-            keys = other.keys;
-            sentinelKeys = other.sentinelKeys;
+            sslCustomizer = other.sslCustomizer;
+            sentinelSslCustomizer = other.sentinelSslCustomizer;
             addressTranslation = other.addressTranslation;
             minimumSentinels = other.minimumSentinels;
             holdWhenIsolated = other.holdWhenIsolated;
         }
 
-        /** The first addresses to ask; at least one. */
+        /** The addresses from which discovery starts; at least one. */
         public Builder seeds(List<NodeAddress> seeds) {
             this.seeds = List.copyOf(seeds);
-            this.firstSeedWrites = false;
+            this.firstSeedIsWriter = false;
             return this;
         }
 
@@ -366,7 +372,7 @@ public final class Deployment {
          */
         @SuppressWarnings("deprecation") // released API
         public Builder credentials(RedisCredentialsProvider provider) {
-            this.login = new Login(null, null, Credentials.foreign(provider));
+            this.login = new Login(null, null, Credentials.fromApplication(provider));
             return this;
         }
 
@@ -379,7 +385,7 @@ public final class Deployment {
         /** Sets the provider of the sentinels' user and password; as {@link #credentials(RedisCredentialsProvider)}. */
         @SuppressWarnings("deprecation") // released API
         public Builder sentinelCredentials(RedisCredentialsProvider provider) {
-            this.sentinelLogin = new Login(null, null, Credentials.foreign(provider));
+            this.sentinelLogin = new Login(null, null, Credentials.fromApplication(provider));
             return this;
         }
 
@@ -389,24 +395,24 @@ public final class Deployment {
         }
 
         public Builder timeout(Duration timeout) {
-            this.timeout = positive("timeout", timeout);
+            this.timeout = requirePositive("timeout", timeout);
             return this;
         }
 
         public Builder socketTimeout(Duration socketTimeout) {
-            this.socketTimeout = positive("socketTimeout", socketTimeout);
+            this.socketTimeout = requirePositive("socketTimeout", socketTimeout);
             this.hasSocketTimeout = true;
             return this;
         }
 
         public Builder connectTimeout(Duration connectTimeout) {
-            this.connectTimeout = positive("connectTimeout", connectTimeout);
+            this.connectTimeout = requirePositive("connectTimeout", connectTimeout);
             this.hasConnectTimeout = true;
             return this;
         }
 
         public Builder heartbeat(Duration heartbeat) {
-            this.heartbeat = positive("heartbeat", heartbeat);
+            this.heartbeat = requirePositive("heartbeat", heartbeat);
             return this;
         }
 
@@ -422,14 +428,14 @@ public final class Deployment {
         /** How connections are encrypted: those to data nodes, and those to sentinels without {@link #sentinelTls}. */
         public Builder tls(@Nullable Tls tls) {
             this.tls = tls;
-            return forgetKeys();
+            return resetSslCustomizers();
         }
 
         /** How connections to sentinels are encrypted, if not as those to data nodes; null: they are not. */
         public Builder sentinelTls(@Nullable Tls tls) {
             this.sentinelTls = tls;
             this.sentinelTlsDiffers = true;
-            return forgetKeys();
+            return resetSslCustomizers();
         }
 
         /** The password of the private key or the key store in {@link Tls#keyFile()}; null: it has none. */
@@ -439,8 +445,8 @@ public final class Deployment {
 
         /** A password that is read again whenever the key has changed. */
         Builder keyPassword(Supplier<@Nullable String> password) {
-            this.tlsSource = new TlsSource(tlsSource.ready(), password);
-            return forgetKeys();
+            this.tlsSource = new TlsSource(tlsSource.sslContext(), password);
+            return resetSslCustomizers();
         }
 
         /**
@@ -453,12 +459,12 @@ public final class Deployment {
             if (context != null && tls == null) {
                 tls = Tls.verified();
             }
-            return forgetKeys();
+            return resetSslCustomizers();
         }
 
-        private Builder forgetKeys() {
-            keys = null;
-            sentinelKeys = null;
+        private Builder resetSslCustomizers() {
+            sslCustomizer = null;
+            sentinelSslCustomizer = null;
             return this;
         }
 
@@ -496,7 +502,7 @@ public final class Deployment {
                 throw new IllegalArgumentException(
                         "The name of the primary is missing; add the name that the sentinels monitor, such as #mymaster");
             }
-            if (!sentinel && (primaryName != null || sentinelLogin.isGiven() || sentinelTlsDiffers)) {
+            if (!sentinel && (primaryName != null || sentinelLogin.isConfigured() || sentinelTlsDiffers)) {
                 throw new IllegalArgumentException(
                         "A primary name, credentials or TLS of sentinels are given, but the mode is " + mode
                                 + "; sentinels are addressed with redis-sentinel://");
@@ -511,21 +517,23 @@ public final class Deployment {
                 throw new IllegalArgumentException("Sentinel user " + sentinelLogin.username() + " has no password");
             }
             Builder settings = new Builder(this, mode);
-            settings.readKeys();
+            settings.loadSslCustomizers();
             return new Deployment(settings);
         }
 
-        private void readKeys() {
-            if (keys == null && tls != null) {
-                keys = tlsSource.keysOf(tls);
+        private void loadSslCustomizers() {
+            if (sslCustomizer == null && tls != null) {
+                sslCustomizer = tlsSource.sslCustomizer(tls);
             }
-            if (sentinelKeys == null) {
-                Tls ofSentinels = sentinelTlsDiffers ? sentinelTls : tls;
-                sentinelKeys = ofSentinels == null || ofSentinels.equals(tls) ? keys : tlsSource.keysOf(ofSentinels);
+            if (sentinelSslCustomizer == null) {
+                Tls effectiveSentinelTls = sentinelTlsDiffers ? sentinelTls : tls;
+                sentinelSslCustomizer = effectiveSentinelTls == null || effectiveSentinelTls.equals(tls)
+                        ? sslCustomizer
+                        : tlsSource.sslCustomizer(effectiveSentinelTls);
             }
         }
 
-        private static Duration positive(String name, Duration duration) {
+        private static Duration requirePositive(String name, Duration duration) {
             if (duration.isZero() || duration.isNegative()) {
                 throw new IllegalArgumentException(name + " is " + duration + "; expected more than zero");
             }

@@ -12,7 +12,10 @@ import java.util.function.BiPredicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** The users and modules of a data node. Replication carries neither, so a replica may lack them when it takes over. Immutable. */
+/**
+ * The ACL users and modules of a data node, for comparison with a replica that may succeed it. Neither is replicated, so the replica may
+ * lack them after a failover. Immutable.
+ */
 public final class Equipment {
 
     /** The settings that change what applications see, and that replication does not carry either. */
@@ -24,26 +27,26 @@ public final class Equipment {
             "databases",
             "notify-keyspace-events");
 
-    /** Looks back for the start of the line, since a pattern that begins with plain text is found far sooner. */
+    /** Uses a lookbehind for the start of the line, because a pattern that begins with a literal is matched much faster. */
     private static final Pattern MODULE = Pattern.compile("module:name=(?<![^\\n]module:name=)([^,\\r\\n]+)");
 
     /** Valkey lists its own scripting engine as a module. */
-    private static final String BUILT_IN = "lua";
+    private static final String LUA_MODULE = "lua";
 
     /** Redis 8 lists its own vector sets as a module. It loads them from no file. */
-    private static final String VECTOR_SETS = "vectorset";
+    private static final String VECTOR_SET_MODULE = "vectorset";
 
-    /** The rules of a default user that nobody has declared. */
-    private static final Pattern UNDECLARED = Pattern.compile("on|nopass|~\\*|&\\*|\\+@all|alldbs");
+    /** The ACL rules of an unconfigured default user. */
+    private static final Pattern STOCK_DEFAULT_USER_RULE = Pattern.compile("on|nopass|~\\*|&\\*|\\+@all|alldbs");
 
     private final Map<String, User> users = new TreeMap<>();
     private final Set<String> modules = new TreeSet<>();
     private final ServerVersion version;
 
-    /** @param logins the hashes of its passwords, or {@code nopass}; none if it is switched off */
-    private record User(Set<String> logins, Set<String> rights) {
-        boolean admits(User other) {
-            return logins.contains("nopass") || logins.containsAll(other.logins);
+    /** @param passwordHashes the hashes of its passwords, or {@code nopass}; none if it is switched off */
+    private record User(Set<String> passwordHashes, Set<String> permissions) {
+        boolean acceptsPasswordsOf(User other) {
+            return passwordHashes.contains("nopass") || passwordHashes.containsAll(other.passwordHashes);
         }
     }
 
@@ -62,76 +65,82 @@ public final class Equipment {
                     .collect(Collectors.partitioningBy(
                             rule -> rule.startsWith("#") || rule.equals("nopass"),
                             Collectors.toCollection(HashSet::new)));
-            Set<String> rights = rules.getOrDefault(false, Set.of());
-            Set<String> logins = rights.contains("on") ? rules.getOrDefault(true, Set.of()) : Set.of();
-            users.put(words.get(1), new User(logins, rights));
+            Set<String> permissions = rules.getOrDefault(false, Set.of());
+            Set<String> passwordHashes = permissions.contains("on") ? rules.getOrDefault(true, Set.of()) : Set.of();
+            users.put(words.get(1), new User(passwordHashes, permissions));
         }
         MODULE.matcher(info).results().forEach(module -> modules.add(module.group(1)));
-        modules.remove(BUILT_IN);
+        modules.remove(LUA_MODULE);
         version = ServerVersion.of(new InfoText(info));
     }
 
-    /** The users that can log in here, and with the same password not at {@code next}. */
-    public List<String> usersLockedOutAt(Equipment next) {
-        return users(next, (here, there) -> !there.admits(here));
+    /** The users that can log in at this node, but not with the same password at {@code successor}. */
+    public List<String> usersLockedOutAt(Equipment successor) {
+        return usersThatDiffer(successor, (here, there) -> !there.acceptsPasswordsOf(here));
     }
 
     /** The users that can log in at both, with different rights. None between releases, which spell the same rights differently. */
-    public List<String> usersWithOtherRightsAt(Equipment next) {
-        return users(
-                next,
-                (here, there) ->
-                        version.isSameLine(next.version) && there.admits(here) && !there.rights.equals(here.rights));
+    public List<String> usersWithOtherRightsAt(Equipment successor) {
+        return usersThatDiffer(
+                successor,
+                (here, there) -> version.isSameMinorRelease(successor.version)
+                        && there.acceptsPasswordsOf(here)
+                        && !there.permissions.equals(here.permissions));
     }
 
-    private List<String> users(Equipment next, BiPredicate<User, User> differ) {
-        User nobody = new User(Set.of(), Set.of());
+    private List<String> usersThatDiffer(Equipment successor, BiPredicate<User, User> differ) {
+        User missingUser = new User(Set.of(), Set.of());
         return users.entrySet().stream()
-                .filter(user -> !next.users.isEmpty() && !user.getValue().logins.isEmpty())
-                .filter(user -> differ.test(user.getValue(), next.users.getOrDefault(user.getKey(), nobody)))
+                .filter(user -> !successor.users.isEmpty()
+                        && !user.getValue().passwordHashes.isEmpty())
+                .filter(user -> differ.test(user.getValue(), successor.users.getOrDefault(user.getKey(), missingUser)))
                 .map(Map.Entry::getKey)
                 .toList();
     }
 
-    /** The modules that are loaded here, and not at {@code next}. */
-    public List<String> modulesMissingAt(Equipment next) {
-        return modules.stream().filter(name -> !next.modules.contains(name)).toList();
+    /** The modules that this node has loaded and {@code successor} has not. */
+    public List<String> modulesMissingAt(Equipment successor) {
+        return modules.stream()
+                .filter(name -> !successor.modules.contains(name))
+                .toList();
     }
 
     /** Whether it has loaded a module from a file. */
     public boolean loadsModules() {
-        return modules.stream().anyMatch(name -> !name.equals(VECTOR_SETS));
+        return modules.stream().anyMatch(name -> !name.equals(VECTOR_SET_MODULE));
     }
 
     /**
-     * Whether its users may come from declarations; true if they are not known.
+     * Whether its configuration may contain {@code user} directives; true if its users are unknown.
      *
-     * @param requirepass whether that setting explains a password of the default user
+     * @param requirepass whether that setting is in use, which explains a password of the default user
      */
     public boolean mayDeclareUsers(boolean requirepass) {
-        User only = users.size() == 1 ? users.get("default") : null;
-        return only == null
-                || !only.rights.stream().allMatch(UNDECLARED.asMatchPredicate())
-                || !(requirepass || only.logins.contains("nopass"));
+        User soleDefaultUser = users.size() == 1 ? users.get("default") : null;
+        return soleDefaultUser == null
+                || !soleDefaultUser.permissions.stream().allMatch(STOCK_DEFAULT_USER_RULE.asMatchPredicate())
+                || !(requirepass || soleDefaultUser.passwordHashes.contains("nopass"));
     }
 
     /** The users with a quote in their name or rules. A server writes them into its configuration file, and cannot read that again. */
     public List<String> usersWithQuotes() {
         return users.entrySet().stream()
-                .filter(user -> (user.getKey() + user.getValue().rights).chars().anyMatch(c -> c == '\'' || c == '"'))
+                .filter(user ->
+                        (user.getKey() + user.getValue().permissions).chars().anyMatch(c -> c == '\'' || c == '"'))
                 .map(Map.Entry::getKey)
                 .toList();
     }
 
-    /** A line for a shell that adds a user's passwords to those at another node, and replaces its rights there. */
-    public String copyUser(RedisCli cli, String user, NodeAddress here, NodeAddress there) {
-        boolean selectors =
-                users.values().stream().flatMap(each -> each.rights.stream()).anyMatch(rule -> rule.startsWith("("));
+    /** A shell command that copies a user to the target node: it adds the passwords, and replaces the permissions. */
+    public String copyUser(RedisCli cli, String user, NodeAddress source, NodeAddress target) {
+        boolean hasSelectors = users.values().stream()
+                .flatMap(each -> each.permissions.stream())
+                .anyMatch(rule -> rule.startsWith("("));
         // Each rule becomes one argument, whatever quotes a key pattern has.
-        return cli.at(here, "ACL LIST") + " | awk -v user=" + RedisCli.quoted(user.replace("\\", "\\\\"))
+        return cli.at(source, "ACL LIST") + " | awk -v user=" + RedisCli.quoted(user.replace("\\", "\\\\"))
                 + " '$2 == user' | cut -d ' ' -f 3- | tr ' \\n' '\\0\\0' | xargs -0 -r "
-                + cli.at(there, "ACL SETUSER " + RedisCli.quoted(user) + " resetkeys resetchannels")
-                + (selectors ? " clearselectors" : "");
+                + cli.at(target, "ACL SETUSER " + RedisCli.quoted(user) + " resetkeys resetchannels")
+                + (hasSelectors ? " clearselectors" : "");
     }
 
     /** Without the hashes of passwords. */

@@ -7,27 +7,28 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records how the histories of one shard descend from each other, as its primaries report it, and so whether a position survived.
+ * The ancestry of a shard's histories (replication IDs), used to determine whether a write survived a failover. A promoted replica starts a
+ * new history, which forks from its parent at some offset.
  *
  * <p>Thread-safe. Grows by one small entry per failover or restart.
  */
 public final class HistoryGraph {
-    /* A promoted node continues the numbering of its parent history: its replid2 names the parent and second_repl_offset is the first
-     * byte that is its own. A position (H, o) survived on a primary of history N exactly if a chain of such edges leads from N to H
-     * and o is within the smallest cut on the way. Only a primary may be asked: a replica that re-attaches by a partial resync records
-     * its own offset of that moment, which understates the common prefix. A position that was once cut off never becomes valid again. */
+    /* A promoted node continues its parent's offsets: master_replid2 names the parent, and second_repl_offset is the first byte after the
+     * fork. A position (H, o) survived on a primary of history N exactly if a chain of such edges leads from N to H, and o is at most the
+     * smallest fork offset on the way. Only primaries' reports count: a replica that re-attaches by a partial resync records its own offset
+     * of that moment, which understates the common prefix. A lost position never becomes valid again. */
 
     /** What became of a position. */
     public enum Fate {
         /** Every byte up to the position is part of the current history. */
         SURVIVED,
-        /** The current history left the position's history before it. */
+        /** The current history forked off before the position. */
         LOST,
         /** No chain of known histories connects the two: nothing can be promised. */
         UNKNOWN
     }
 
-    private record Edge(String parent, long cut) {}
+    private record Edge(String parent, long forkOffset) {}
 
     private final Map<String, Edge> parents = new ConcurrentHashMap<>();
 
@@ -55,17 +56,17 @@ public final class HistoryGraph {
     }
 
     /**
-     * Remembers that {@code child} continues {@code parent} up to and including byte {@code cut}
-     * ({@link Long#MAX_VALUE}: nothing was lost, as when a primary takes a new id because its first replica attached).
+     * Records that {@code child} shares the bytes of {@code parent} up to and including {@code forkOffset}. {@link Long#MAX_VALUE} means
+     * that nothing was lost, as when a primary takes a new ID because its first replica attached.
      */
-    public void continues(String child, String parent, long cut) {
+    public void continues(String child, String parent, long forkOffset) {
         if (!child.equals(parent)) {
-            parents.putIfAbsent(child, new Edge(parent, cut));
+            parents.putIfAbsent(child, new Edge(parent, forkOffset));
         }
     }
 
     /** Whether a chain of known histories leads from {@code child} back to {@code ancestor}, which is another one. */
-    public boolean descends(String child, String ancestor) {
+    public boolean isDescendant(String child, String ancestor) {
         Set<String> visited = new HashSet<>();
         for (Edge edge = parents.get(child); edge != null && visited.add(edge.parent()); ) {
             if (edge.parent().equals(ancestor)) {
@@ -77,37 +78,37 @@ public final class HistoryGraph {
     }
 
     /** Whether the two are the same, or have an ancestor in common: they were one data set once. */
-    public boolean related(String one, String other) {
-        Set<String> line = line(one);
-        return line(other).stream().anyMatch(line::contains);
+    public boolean areRelated(String one, String other) {
+        Set<String> lineage = lineage(one);
+        return lineage(other).stream().anyMatch(lineage::contains);
     }
 
-    private Set<String> line(String history) {
-        Set<String> line = new HashSet<>();
-        for (String at = history; at != null && line.add(at); ) {
-            Edge edge = parents.get(at);
-            at = edge == null ? null : edge.parent();
+    private Set<String> lineage(String history) {
+        Set<String> lineage = new HashSet<>();
+        for (String id = history; id != null && lineage.add(id); ) {
+            Edge edge = parents.get(id);
+            id = edge == null ? null : edge.parent();
         }
-        return line;
+        return lineage;
     }
 
-    /** What became of {@code seen} on a primary whose history is {@code current}. */
-    public Fate fate(Position seen, String current) {
-        if (seen.history().equals(current)) {
+    /** Whether the writes up to {@code position} exist on a primary whose history is {@code current}. */
+    public Fate fate(Position position, String current) {
+        if (position.history().equals(current)) {
             return Fate.SURVIVED;
         }
-        long cut = Long.MAX_VALUE;
+        long forkOffset = Long.MAX_VALUE;
         Set<String> visited = new HashSet<>();
-        for (String at = current; visited.add(at); ) {
-            Edge edge = parents.get(at);
+        for (String id = current; visited.add(id); ) {
+            Edge edge = parents.get(id);
             if (edge == null) {
                 return Fate.UNKNOWN;
             }
-            cut = Math.min(cut, edge.cut());
-            if (edge.parent().equals(seen.history())) {
-                return seen.offset() <= cut ? Fate.SURVIVED : Fate.LOST;
+            forkOffset = Math.min(forkOffset, edge.forkOffset());
+            if (edge.parent().equals(position.history())) {
+                return position.offset() <= forkOffset ? Fate.SURVIVED : Fate.LOST;
             }
-            at = edge.parent();
+            id = edge.parent();
         }
         return Fate.UNKNOWN;
     }

@@ -1,7 +1,7 @@
 package dev.lockstep.topology;
 
-import dev.lockstep.topology.internal.connect.FreshNames;
-import dev.lockstep.topology.internal.connect.HandshakeLimit;
+import dev.lockstep.topology.internal.connect.CacheBypassingResolverGroup;
+import dev.lockstep.topology.internal.connect.HandshakeTimeoutCustomizer;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.metrics.CommandLatencyRecorder;
@@ -15,58 +15,65 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A Lettuce client on threads that the application owns. The application's tracing sees none of its commands, and its metrics only those
- * that are passed on: most of these commands are not the application's. The connect timeout of its options also bounds each handshake.
+ * A Lettuce client that borrows the threads of the application's {@link ClientResources}, and never shuts them down.
+ *
+ * <p>Most of its commands are internal, so tracing is disabled, and the application's latency recorder sees only what an adapter forwards.
+ * The connect timeout of its options also bounds each handshake.
  */
 public class LentClient extends RedisClient {
 
-    private static final long CLOSING_MILLIS = 2000;
+    private static final long SHUTDOWN_GRACE_MILLIS = 2000;
 
-    /** @param passOn turns the application's latency recorder into this client's */
-    protected LentClient(ClientResources given, UnaryOperator<CommandLatencyRecorder> passOn) {
-        this(given, passOn, null);
+    /** @param recorderAdapter turns the application's latency recorder into this client's */
+    protected LentClient(ClientResources sharedResources, UnaryOperator<CommandLatencyRecorder> recorderAdapter) {
+        this(sharedResources, recorderAdapter, null);
     }
 
-    /** @param reconnect how long a lost connection waits before each attempt to restore itself; null for what the user has set */
+    /** @param reconnectDelay how long a lost connection waits before each attempt to restore itself; null for what the user has set */
     protected LentClient(
-            ClientResources given, UnaryOperator<CommandLatencyRecorder> passOn, @Nullable Delay reconnect) {
-        super(own(given, passOn, reconnect), new RedisURI());
+            ClientResources sharedResources,
+            UnaryOperator<CommandLatencyRecorder> recorderAdapter,
+            @Nullable Delay reconnectDelay) {
+        super(deriveResources(sharedResources, recorderAdapter, reconnectDelay), new RedisURI());
     }
 
     /** A copy, whose shutdown leaves the application's threads running. */
-    private static ClientResources own(
-            ClientResources resources, UnaryOperator<CommandLatencyRecorder> passOn, @Nullable Delay reconnect) {
+    private static ClientResources deriveResources(
+            ClientResources resources,
+            UnaryOperator<CommandLatencyRecorder> recorderAdapter,
+            @Nullable Delay reconnectDelay) {
         CommandLatencyRecorder recorder = resources.commandLatencyRecorder();
-        ClientResources.Builder own = resources
+        ClientResources.Builder builder = resources
                 .mutate()
                 // Set explicitly, so that only the application shuts them down.
                 .eventLoopGroupProvider(resources.eventLoopGroupProvider())
                 .eventExecutorGroup(resources.eventExecutorGroup())
                 .timer(resources.timer())
-                .nettyCustomizer(new HandshakeLimit(resources.nettyCustomizer()))
-                .addressResolverGroup(FreshNames.over(resources.addressResolverGroup()))
+                .nettyCustomizer(new HandshakeTimeoutCustomizer(resources.nettyCustomizer()))
+                .addressResolverGroup(CacheBypassingResolverGroup.wrap(resources.addressResolverGroup()))
                 .tracing(Tracing.disabled())
-                .commandLatencyRecorder(recorder.isEnabled() ? passOn.apply(recorder) : recorder);
-        return (reconnect == null ? own : own.reconnectDelay(reconnect)).build();
+                .commandLatencyRecorder(recorder.isEnabled() ? recorderAdapter.apply(recorder) : recorder);
+        return (reconnectDelay == null ? builder : builder.reconnectDelay(reconnectDelay)).build();
     }
 
     /** Lets a slow server's handshake take up to four times the connect timeout, unless the user has set that. */
     public void allowSlowHandshakes(Deployment deployment) {
-        if (!deployment.hasConnectTimeout() && getResources().nettyCustomizer() instanceof HandshakeLimit limit) {
-            limit.grow();
+        if (!deployment.hasConnectTimeout()
+                && getResources().nettyCustomizer() instanceof HandshakeTimeoutCustomizer customizer) {
+            customizer.enableBackoff();
         }
     }
 
-    /** Ends soon, and without an exception, also if the user has ended the event loops that were to close the connections. */
+    /** Completes promptly and normally, even if the application has already shut down the event loops. */
     @Override
     public CompletableFuture<Void> shutdownAsync(long quietPeriod, long timeout, TimeUnit unit) {
         return CompletableFuture.completedFuture(null)
-                .thenCompose(begun -> super.shutdownAsync(quietPeriod, timeout, unit))
-                .orTimeout(unit.toMillis(timeout) + CLOSING_MILLIS, TimeUnit.MILLISECONDS)
+                .thenCompose(ignored -> super.shutdownAsync(quietPeriod, timeout, unit))
+                .orTimeout(unit.toMillis(timeout) + SHUTDOWN_GRACE_MILLIS, TimeUnit.MILLISECONDS)
                 .exceptionally(failure -> null)
                 .thenRun(() -> {
-                    if (getResources().addressResolverGroup() instanceof FreshNames own) {
-                        own.close();
+                    if (getResources().addressResolverGroup() instanceof CacheBypassingResolverGroup resolvers) {
+                        resolvers.close();
                     }
                     Future<Boolean> unused = getResources().shutdown(0, 0, unit);
                 });

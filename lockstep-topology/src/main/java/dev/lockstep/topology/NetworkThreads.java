@@ -7,26 +7,26 @@ import io.lettuce.core.resource.Transports;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The threads and timers that connections need, for one owner. Lettuce by itself ends the event loops with the last client, and a timer
- * of a connection that failed a moment before then finds none. A program that closes after a failover would log an error.
+ * Owns Lettuce's {@link ClientResources}, and keeps their event loops alive until {@link #close}. Lettuce would stop them with the last
+ * client, and a pending timer of a connection that has just failed would then log an error.
  */
 public final class NetworkThreads implements AutoCloseable {
 
     private final ClientResources resources;
 
-    private NetworkThreads(ClientResources.Builder plan) {
-        resources =
-                plan.commandLatencyRecorder(CommandLatencyRecorder.disabled()).build();
-        // Allocated here, so that there is no last client.
+    private NetworkThreads(ClientResources.Builder builder) {
+        resources = builder.commandLatencyRecorder(CommandLatencyRecorder.disabled())
+                .build();
+        // Holds a reference to the event loop group, so that closing the last client does not shut it down.
         resources.eventLoopGroupProvider().allocate(Transports.eventLoopGroupClass());
     }
 
-    /** As many threads as Lettuce takes for an application. */
+    /** Starts with Lettuce's default thread counts. */
     public static NetworkThreads start() {
         return new NetworkThreads(ClientResources.builder());
     }
 
-    /** @param threads for the network, and as many for everything else; 2 at least */
+    /** @param threads the size of the I/O pool, and of the computation pool; at least 2 */
     public static NetworkThreads start(int threads) {
         return start(threads, new NettyCustomizer() {});
     }
@@ -43,7 +43,7 @@ public final class NetworkThreads implements AutoCloseable {
         return resources;
     }
 
-    /** Ends whatever may still want to run something on an event loop. */
+    /** Stops the timer and the computation threads, which could otherwise still submit tasks to an event loop. */
     public void endTimers() {
         resources.timer().stop();
         resources

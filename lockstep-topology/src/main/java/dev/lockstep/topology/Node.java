@@ -28,8 +28,8 @@ public record Node(
         boolean promotable,
         ProblemCause cause) {
 
-    /** The problem of a server that has neither answered nor failed to. */
-    public static final String NOT_ASKED = ProblemText.NOT_ASKED;
+    /** The {@link #problem} text of a server whose first poll has not completed. */
+    public static final String NOT_ASKED = ProblemText.NOT_POLLED;
 
     /** The problem of a replica at whose address another server answers. */
     public static final String FOREIGN = ProblemText.FOREIGN;
@@ -54,12 +54,12 @@ public record Node(
                 problem == null ? ProblemCause.NONE : ProblemCause.OTHER);
     }
 
-    /** Whether it has answered, or failed to, at least once. */
+    /** Whether at least one poll has completed, successfully or not. */
     public boolean isAsked() {
-        return info != null || !ProblemText.isNotAsked(problem);
+        return info != null || !ProblemText.isNotPolled(problem);
     }
 
-    /** Its history and applied offset when it last answered; null until then, and if the endpoint shows no history. */
+    /** Its replication ID and applied offset at its last reply; null until then, and if the endpoint reports no replication ID. */
     public @Nullable Position position() {
         return info == null ? null : info.position();
     }

@@ -38,7 +38,7 @@ public record NodeAddress(String host, int port) implements Comparable<NodeAddre
                 bracketed ? host.substring(1, host.length() - 1) : host, Integer.parseInt(text.substring(colon + 1)));
     }
 
-    /** Whether the address leads every machine to itself. */
+    /** Whether the host is {@code localhost} or a loopback IP address. */
     public boolean isLoopback() {
         return host.startsWith("127.") || host.equals("::1") || host.equalsIgnoreCase("localhost");
     }
@@ -52,6 +52,6 @@ public record NodeAddress(String host, int port) implements Comparable<NodeAddre
     /** {@code host:port}, with an IPv6 host in brackets. */
     @Override
     public String toString() {
-        return Hosts.place(host) + ":" + port;
+        return Hosts.uriHost(host) + ":" + port;
     }
 }

@@ -3,10 +3,10 @@ package dev.lockstep.topology;
 import java.time.Duration;
 
 /**
- * One answer of a data node, as a {@link TopologyMonitor} gets it.
+ * The result of one poll of a data node by a {@link TopologyMonitor}.
  *
- * @param changes the node's count of changes since its last save, which only writes of data raise. A monitor asks for it while the
- *     shard's primary is missing or suspected; else it is -1
- * @param took the time since the question was sent
+ * @param changes the node's {@code rdb_changes_since_last_save}, which only data writes increase. It is fetched only while the shard's
+ *     primary is missing or suspected of failure; else it is -1
+ * @param took the time since the poll was sent
  */
 public record NodeReport(NodeAddress address, ReplicationInfo info, long changes, Duration took) {}

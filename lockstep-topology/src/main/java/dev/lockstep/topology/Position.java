@@ -1,12 +1,11 @@
 package dev.lockstep.topology;
 
 /**
- * A point in a shard's stream of writes: how many bytes of which history.
+ * A point in a shard's replication stream: a replication ID ("history") and an offset.
  *
- * <p>Offsets of different histories do not compare by themselves; {@link HistoryGraph} knows how histories descend
- * from each other.
+ * <p>Offsets of different histories are not directly comparable; {@link HistoryGraph} records how histories descend from each other.
  *
- * @param history the replication id, 40 hexadecimal digits
+ * @param history the replication ID, 40 hexadecimal digits
  * @param offset bytes of the replication stream; on a replica the bytes it has applied, not merely received
  */
 public record Position(String history, long offset) {

@@ -5,7 +5,8 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * A promise of the client that needs more of an endpoint than its commands for data. Some managed services and proxies do not offer that.
+ * A client guarantee that needs more from an endpoint than data commands, and so may not hold on a managed service or behind a proxy. A
+ * "replication history" is the replication ID and offset in {@code INFO replication}. The numbers refer to the manual's list of guarantees.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  *

@@ -10,29 +10,29 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lines for a shell that speak to a deployment's servers as this process does, ready to paste. They show no secret:
- * {@code redis-cli} takes the password from {@code REDISCLI_AUTH}.
+ * Builds {@code redis-cli} command lines for users to paste, with a deployment's user and TLS options. It runs nothing. The lines contain
+ * no secrets: {@code redis-cli} takes the password from {@code REDISCLI_AUTH}.
  *
- * @param toNode how a line to a data node begins; its host follows
- * @param nodeOptions user and TLS for data nodes, with a blank before each
+ * @param toNode the start of a command line for a data node, up to the host
+ * @param nodeOptions the user and TLS options for data nodes, each with a leading space
  * @param toSentinel as {@code toNode}, for sentinels
  * @param sentinelOptions as {@code nodeOptions}, for sentinels
  */
 public record RedisCli(String toNode, String nodeOptions, String toSentinel, String sentinelOptions) {
 
-    private static final String CALL = "redis-cli -h ";
-    private static final Pattern CONTROL = Pattern.compile("\\p{Cntrl}");
+    private static final String COMMAND_PREFIX = "redis-cli -h ";
+    private static final Pattern CONTROL_CHARACTER = Pattern.compile("\\p{Cntrl}");
 
     /** The pause between the resets of two sentinels: the first may need that long to find the others again. */
-    private static final int RESET_SECONDS = 30;
+    private static final int RESET_INTERVAL_SECONDS = 30;
 
     /** The lines for a deployment, with its users and TLS. */
     public static RedisCli of(Deployment deployment) {
-        boolean secret = deployment.sentinelLogin().hasPassword();
+        boolean hasSentinelPassword = deployment.sentinelLogin().hasPassword();
         return new RedisCli(
-                CALL,
+                COMMAND_PREFIX,
                 options(deployment.username(), deployment.tls()),
-                (secret ? "REDISCLI_AUTH=\"$REDIS_SENTINEL_PASSWORD\" " : "") + CALL,
+                (hasSentinelPassword ? "REDISCLI_AUTH=\"$REDIS_SENTINEL_PASSWORD\" " : "") + COMMAND_PREFIX,
                 options(deployment.sentinelUsername(), deployment.sentinelTls()));
     }
 
@@ -43,14 +43,14 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
         }
         if (tls != null) {
             options.append(" --tls").append(tls.verifyPeer() == SslVerifyMode.NONE ? " --insecure" : "");
-            add(options, " --cacert ", tls.caFile());
-            add(options, " --cert ", tls.certFile());
-            add(options, " --key ", tls.certFile() == null ? null : tls.keyFile());
+            appendFileOption(options, " --cacert ", tls.caFile());
+            appendFileOption(options, " --cert ", tls.certFile());
+            appendFileOption(options, " --key ", tls.certFile() == null ? null : tls.keyFile());
         }
         return options.toString();
     }
 
-    private static void add(StringBuilder options, String name, @Nullable Path file) {
+    private static void appendFileOption(StringBuilder options, String name, @Nullable Path file) {
         if (file != null) {
             options.append(name).append(quoted(file.toString()));
         }
@@ -63,44 +63,45 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
         }
         // A terminal acts on a control character even between quotes.
         return "'"
-                + CONTROL.matcher(word.replace("'", "'\\''"))
-                        .replaceAll(found ->
-                                Matcher.quoteReplacement(printed(found.group().charAt(0))))
+                + CONTROL_CHARACTER
+                        .matcher(word.replace("'", "'\\''"))
+                        .replaceAll(match -> Matcher.quoteReplacement(
+                                escapeControl(match.group().charAt(0))))
                 + "'";
     }
 
-    /** Interrupts the quotes for a control character. A line break is lost this way: no form on one line keeps it in dash. */
-    private static String printed(char control) {
+    /** Closes the quotes, emits the character with printf, and reopens them. A line break is lost: no one-line form keeps it in dash. */
+    private static String escapeControl(char control) {
         return "'\"$(printf '\\" + Integer.toOctalString(control) + "')\"'";
     }
 
-    /** A command at a data node. */
+    /** The line that runs a command on a data node. */
     public String at(NodeAddress node, String command) {
         return toNode + quoted(node.host()) + " -p " + node.port() + nodeOptions + " " + command;
     }
 
-    /** A command at a sentinel. */
+    /** The line that runs a command on a sentinel. */
     public String atSentinel(NodeAddress sentinel, String command) {
         return toSentinel + quoted(sentinel.host()) + " -p " + sentinel.port() + sentinelOptions + " " + command;
     }
 
     /** A {@code redis-cli --cluster} command, such as {@code fix} with the address of a node. */
-    public String cluster(String order) {
-        return "redis-cli --cluster " + order + nodeOptions;
+    public String cluster(String subcommand) {
+        return "redis-cli --cluster " + subcommand + nodeOptions;
     }
 
-    /** Gives a setting of a data node the value that one of another node has, without showing it. */
-    public String copySetting(NodeAddress from, String setting, NodeAddress to, String copy) {
+    /** The line that copies a setting's value from one data node to another, without printing it. */
+    public String copySetting(NodeAddress from, String setting, NodeAddress to, String targetSetting) {
         // Without the check of the name, a node that has died meanwhile would give the other one an empty value.
         return at(from, "CONFIG GET " + setting) + " | (read -r name && [ \"$name\" = " + setting
-                + " ] && tr -d '\\n' | " + at(to, "-x CONFIG SET " + copy) + ")";
+                + " ] && tr -d '\\n' | " + at(to, "-x CONFIG SET " + targetSetting) + ")";
     }
 
-    /** Has sentinels forget the servers that are gone for good, one after the other. */
+    /** The lines that reset the sentinels one after the other, so that they forget removed servers. */
     public List<String> forget(String name, Collection<NodeAddress> sentinels) {
         List<String> lines = new ArrayList<>();
         for (NodeAddress sentinel : sentinels) {
-            String pause = lines.size() + 1 < sentinels.size() ? "; sleep " + RESET_SECONDS : "";
+            String pause = lines.size() + 1 < sentinels.size() ? "; sleep " + RESET_INTERVAL_SECONDS : "";
             lines.add(atSentinel(sentinel, "SENTINEL RESET " + quoted(name)) + pause);
         }
         return lines;

@@ -37,7 +37,7 @@ public record ReplicationInfo(
         List<AttachedReplica> replicas) {
 
     private static final String COMMAND = "INFO replication";
-    private static final String NO_HISTORY = "0000000000000000000000000000000000000000";
+    private static final String ZERO_REPLICATION_ID = "0000000000000000000000000000000000000000";
 
     /**
      * One replica as its primary sees it.
@@ -72,12 +72,12 @@ public record ReplicationInfo(
         // Interned, since every hit of a near cache compares it.
         String history = fields.required("master_replid").intern();
         String parent = fields.field("master_replid2");
-        boolean hasParent = parent != null && !parent.equals(NO_HISTORY);
+        boolean hasParent = parent != null && !parent.equals(ZERO_REPLICATION_ID);
         List<AttachedReplica> replicas = new ArrayList<>();
         int connected = isPrimary ? (int) fields.number("connected_slaves", 0) : 0;
         for (int i = 0; i < connected; i++) {
             String line = fields.field("slave" + i);
-            AttachedReplica replica = line == null ? null : attached(line);
+            AttachedReplica replica = line == null ? null : parseReplica(line);
             if (replica != null) {
                 replicas.add(replica);
             }
@@ -99,7 +99,7 @@ public record ReplicationInfo(
                 replicas);
     }
 
-    /** Up to which offset the node holds a history: its own, or the parent of that. -1 for any other history. */
+    /** The offset up to which the node has the stream of this replication ID, if that is its own or its parent; else -1. */
     public long offsetIn(String history) {
         if (history.equals(position.history())) {
             return position.offset();
@@ -108,7 +108,7 @@ public record ReplicationInfo(
     }
 
     /** Null for an entry without a usable address: tools that receive the stream announce port 0. */
-    private static @Nullable AttachedReplica attached(String line) {
+    private static @Nullable AttachedReplica parseReplica(String line) {
         String host = "";
         int port = 0;
         boolean online = false;

@@ -14,31 +14,31 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A file whose first line is a secret, as people write it and as containers mount it. No message has the secret in it. */
+/** Reads a secret from the first line of a file, such as a mounted container secret. Error messages never contain the secret. */
 public final class SecretFile {
     /* A user who may write the file decides which password is sent next, so a file that others may write is refused. A file that
      * others may read is accepted, since the application often has no choice: Kubernetes mounts secrets as 0644, and as 0440 for the
      * group of a pod that is not root. */
 
     private static final Logger LOG = LoggerFactory.getLogger(SecretFile.class);
-    private static final int LONGEST = 64 << 10;
-    private static final Set<Path> WARNED = ConcurrentHashMap.newKeySet();
+    private static final int MAX_BYTES = 64 << 10;
+    private static final Set<Path> WARNED_FILES = ConcurrentHashMap.newKeySet();
 
     private final String option;
     private final Path file;
-    private final String otherWay;
+    private final String alternativeHint;
 
     /**
-     * A file that is not read yet.
+     * Creates a reader without opening the file.
      *
-     * @param option what named the file, for messages
-     * @param otherWay for messages, how else to give a secret that a file cannot hold: what follows "give it". Empty if
-     *     there is no other way
+     * @param option the option that named the file, for messages
+     * @param alternativeHint another way to supply a secret that a file cannot hold, completing the advice "give it ..."; empty if there is
+     *     none
      */
-    public SecretFile(String option, Path file, String otherWay) {
+    public SecretFile(String option, Path file, String alternativeHint) {
         this.option = option;
         this.file = file;
-        this.otherWay = otherWay;
+        this.alternativeHint = alternativeHint;
     }
 
     /**
@@ -51,17 +51,18 @@ public final class SecretFile {
             checkPermissions();
             byte[] bytes;
             try (InputStream content = Files.newInputStream(file)) {
-                bytes = content.readNBytes(LONGEST + 1);
+                bytes = content.readNBytes(MAX_BYTES + 1);
             }
-            if (bytes.length > LONGEST) {
-                throw bad("is longer than 64 KiB; expected a file with a password on its first line");
+            if (bytes.length > MAX_BYTES) {
+                throw invalid("is longer than 64 KiB; expected a file with a password on its first line");
             }
-            return secretIn(FileText.decode(bytes, CodingErrorAction.REPORT));
+            return parseSecret(FileText.decode(bytes, CodingErrorAction.REPORT));
         } catch (CharacterCodingException e) {
-            throw bad("is not text in UTF-8, and has no byte order mark that names another encoding; save it as UTF-8");
+            throw invalid(
+                    "is not text in UTF-8, and has no byte order mark that names another encoding; save it as UTF-8");
         } catch (IOException e) {
             throw new IllegalArgumentException(
-                    this + " cannot be read: " + FileText.trouble(e)
+                    this + " cannot be read: " + FileText.describeFailure(e)
                             + "; expected a file with a password on its first line",
                     e);
         }
@@ -75,11 +76,11 @@ public final class SecretFile {
         String text = PosixFilePermissions.toString(permissions);
         if (permissions.contains(PosixFilePermission.GROUP_WRITE)
                 || permissions.contains(PosixFilePermission.OTHERS_WRITE)) {
-            throw bad("has permissions " + text + ", so others than its owner can change it; run: chmod go-w "
+            throw invalid("has permissions " + text + ", so others than its owner can change it; run: chmod go-w "
                     + RedisCli.quoted(file.toString()));
         }
         if (permissions.contains(PosixFilePermission.OTHERS_READ)
-                && WARNED.add(file.toAbsolutePath().normalize())) {
+                && WARNED_FILES.add(file.toAbsolutePath().normalize())) {
             LOG.warn(
                     "{} has permissions {}, so every user of this machine can read the password; run: chmod o-r {}"
                             + " (in Kubernetes, set defaultMode: 0440 for the volume)",
@@ -89,28 +90,29 @@ public final class SecretFile {
         }
     }
 
-    private String secretIn(String text) {
+    private String parseSecret(String text) {
         String secret = text.lines().findFirst().orElse("");
         if (secret.isBlank()) {
-            throw bad((text.isBlank() ? "is empty" : "has nothing on its first line")
+            throw invalid((text.isBlank() ? "is empty" : "has nothing on its first line")
                     + "; expected a password on its first line");
         }
         if (secret.indexOf('\0') >= 0) {
-            throw bad("has a zero byte in its first line, as UTF-16 without a byte order mark has; save it as UTF-8");
+            throw invalid(
+                    "has a zero byte in its first line, as UTF-16 without a byte order mark has; save it as UTF-8");
         }
         char last = secret.charAt(secret.length() - 1);
         if (Character.isWhitespace(last) || Character.isSpaceChar(last)) {
-            throw bad(
-                    otherWay.isEmpty()
+            throw invalid(
+                    alternativeHint.isEmpty()
                             ? "has a blank at the end of its first line; remove it"
                             : "has a blank at the end of its first line; remove it, or if the password really ends so, give it "
-                                    + otherWay);
+                                    + alternativeHint);
         }
         return secret;
     }
 
-    private IllegalArgumentException bad(String why) {
-        return new IllegalArgumentException(this + " " + why);
+    private IllegalArgumentException invalid(String reason) {
+        return new IllegalArgumentException(this + " " + reason);
     }
 
     /** The option and the name of the file. */

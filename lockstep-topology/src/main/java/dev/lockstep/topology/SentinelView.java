@@ -25,8 +25,8 @@ public record SentinelView(
         int replicas,
         int otherSentinels) {
 
-    /** Whether it has answered, or failed to, at least once. */
+    /** Whether at least one poll has completed, successfully or not. */
     public boolean isAsked() {
-        return reachable || !ProblemText.isNotAsked(problem);
+        return reachable || !ProblemText.isNotPolled(problem);
     }
 }

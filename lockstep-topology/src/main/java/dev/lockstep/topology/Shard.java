@@ -24,7 +24,7 @@ public record Shard(
         @Nullable Node primary,
         List<Node> replicas) {
 
-    private static final Pattern HASH = Pattern.compile("[0-9a-f]{8}");
+    private static final Pattern NODE_ID_PREFIX = Pattern.compile("[0-9a-f]{8}");
 
     public Shard {
         slots = List.copyOf(slots);
@@ -36,7 +36,8 @@ public record Shard(
         if (slots.isEmpty()) {
             return "no slots";
         }
-        if (slots.equals(List.of(SlotRange.ALL)) && !HASH.matcher(name).matches()) {
+        if (slots.equals(List.of(SlotRange.ALL))
+                && !NODE_ID_PREFIX.matcher(name).matches()) {
             return name;
         }
         return "slots "
@@ -51,14 +52,14 @@ public record Shard(
     }
 
     /**
-     * Whether the primary has heard from a replica within the last seconds, and the replica is in sync. If such a replica is not
-     * reachable, it only announces an address that this process cannot reach; {@link Node#problem} says so.
+     * Whether the primary reports the replica as in sync, with an acknowledgement in the last seconds. If such a replica is unreachable, it
+     * merely announces an address that this process cannot reach; {@link Node#problem} says so.
      */
     public boolean hasInStep(Node replica) {
         return primary != null
                 && primary.reachable()
                 && primary.info() != null
-                && AnnouncedAddress.isInStep(primary.info(), replica.address());
+                && AnnouncedAddress.isInSync(primary.info(), replica.address());
     }
 
     /** {@code name: primary <- replicas}, for people. */

@@ -3,21 +3,27 @@ package dev.lockstep.topology;
 import java.util.regex.Pattern;
 
 /**
- * The forms of printed lines that people may paste into bash, zsh or dash: commands run, decisions and sentences do not.
+ * Formats printed advice so that it is safe to paste into bash, zsh or dash. There are three kinds of line:
  *
- * <p>No form relies on comments, since an interactive zsh has none. It takes {@code #} for a program that it does not find, and goes
- * on after the next {@code ;} or {@code |}.
+ * <ul>
+ *   <li>A <em>command</em> runs when pasted.
+ *   <li>A <em>decision</em> is a commented-out command, which the operator must choose to enable.
+ *   <li>A <em>remark</em> is prose, passed to the no-op command {@code :}.
+ * </ul>
+ *
+ * <p>A leading {@code #} alone is not safe: interactive zsh treats it as an unknown program, and continues after the next {@code ;} or
+ * {@code |}. So special characters are escaped as well.
  */
 public final class ShellText {
 
-    private static final String DECISION = "# ";
-    private static final String ESCAPED = DECISION + "eval ";
+    private static final String DECISION_PREFIX = "# ";
+    private static final String ESCAPED_DECISION_PREFIX = DECISION_PREFIX + "eval ";
 
     private static final Pattern COMMAND = Pattern.compile("(redis-cli |REDISCLI_AUTH=|lockstep |for i in ).*");
-    /** Also a second blank, which a shell would drop, and the = by which zsh names a program. */
-    private static final Pattern SPECIAL = Pattern.compile("[\\p{ASCII}&&[^\\w@%+=:,./ -]]|(?<= )[ =]");
-    /** The worst that these can do is to list file names. */
-    private static final Pattern PLAIN = Pattern.compile("[\\p{L}\\p{N}_@%+=:,./ #*?-]*");
+    /** Shell metacharacters, a repeated space (which a shell would drop), and a word's leading = (which zsh expands). */
+    private static final Pattern NEEDS_ESCAPE = Pattern.compile("[\\p{ASCII}&&[^\\w@%+=:,./ -]]|(?<= )[ =]");
+    /** Text that needs no quotes: at worst, a glob in it expands to file names. */
+    private static final Pattern SAFE_UNQUOTED = Pattern.compile("[\\p{L}\\p{N}_@%+=:,./ #*?-]*");
 
     private static final Pattern ACTIVE_IN_DOUBLE_QUOTES = Pattern.compile("[\"$`\\\\!]");
 
@@ -30,27 +36,27 @@ public final class ShellText {
 
     /** Whether this line has the form of {@link #decision}. */
     public static boolean isDecision(String line) {
-        return line.startsWith(DECISION) && line.equals(decision(commandOf(line)));
+        return line.startsWith(DECISION_PREFIX) && line.equals(decision(commandOf(line)));
     }
 
-    /** A command in a form that runs only once its first two characters are removed. */
+    /** Comments a command out, so that it runs only once the first two characters are removed. */
     public static String decision(String command) {
-        // Unlike quotes, backslashes also hold behind a sentence that has left a quote open.
-        String escaped = SPECIAL.matcher(command).replaceAll("\\\\$0");
-        return (escaped.equals(command) ? DECISION : ESCAPED) + escaped;
+        // Unlike quotes, backslashes still work if previously pasted prose has left a quote open.
+        String escaped = NEEDS_ESCAPE.matcher(command).replaceAll("\\\\$0");
+        return (escaped.equals(command) ? DECISION_PREFIX : ESCAPED_DECISION_PREFIX) + escaped;
     }
 
     /** The command that a {@link #decision} holds. */
     public static String commandOf(String decision) {
-        return decision.startsWith(ESCAPED)
-                ? decision.substring(ESCAPED.length()).replaceAll("\\\\(.)", "$1")
-                : decision.substring(DECISION.length());
+        return decision.startsWith(ESCAPED_DECISION_PREFIX)
+                ? decision.substring(ESCAPED_DECISION_PREFIX.length()).replaceAll("\\\\(.)", "$1")
+                : decision.substring(DECISION_PREFIX.length());
     }
 
     /** Any text on one line, and in quotes if a shell would act on a part of it. Its first word must not be a program's name. */
     public static String inert(String text) {
         String line = text.replaceAll("\\p{Cc}+", " ");
-        if (PLAIN.matcher(line).matches()) {
+        if (SAFE_UNQUOTED.matcher(line).matches()) {
             return line;
         }
         return ACTIVE_IN_DOUBLE_QUOTES.matcher(line).find() ? RedisCli.quoted(line) : '"' + line + '"';

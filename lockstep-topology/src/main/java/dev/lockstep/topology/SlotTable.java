@@ -18,15 +18,15 @@ public final class SlotTable {
     /** By the first slot of each run of slots that have one owner, or none. */
     private final NavigableMap<Integer, Optional<String>> owners = new TreeMap<>();
 
-    private final BitSet open;
+    private final BitSet movingSlots;
 
-    private SlotTable(@Nullable String[] owners, BitSet open) {
+    private SlotTable(@Nullable String[] owners, BitSet movingSlots) {
         for (int slot = 0; slot < owners.length; slot++) {
             if (slot == 0 || !Objects.equals(owners[slot], owners[slot - 1])) {
                 this.owners.put(slot, Optional.ofNullable(owners[slot]));
             }
         }
-        this.open = open;
+        this.movingSlots = movingSlots;
     }
 
     /**
@@ -35,7 +35,7 @@ public final class SlotTable {
      * @throws IllegalArgumentException if the text is no such answer, with what was seen
      */
     public static SlotTable parse(String clusterNodes) {
-        return new SlotTable(ClusterNodes.parse(clusterNodes).owners(), NodeLine.movingSlots(clusterNodes));
+        return new SlotTable(ClusterNodes.parse(clusterNodes).ownerIdsBySlot(), NodeLine.movingSlots(clusterNodes));
     }
 
     /** The id of the node that is said to own a slot from 0 to 16383; null if the slot has no owner. */
@@ -52,6 +52,6 @@ public final class SlotTable {
 
     /** The slots that the reporting node itself is migrating or importing. */
     public BitSet open() {
-        return (BitSet) open.clone();
+        return (BitSet) movingSlots.clone();
     }
 }

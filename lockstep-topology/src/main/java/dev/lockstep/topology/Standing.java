@@ -4,13 +4,15 @@ import dev.lockstep.topology.internal.InfoText;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an endpoint shows of its replication, which may be nothing.
+ * An endpoint's replication status, parsed leniently from {@code INFO replication}. Proxies and managed services may report only a role, or
+ * nothing.
  *
- * @param told the role that it names; null if it names none
- * @param info null if it shows no history: no replication ID, or no offset
+ * @param told the role that the endpoint reports; null if it reports none
+ * @param info the full reply; null if it lacks a replication ID or an offset
  */
 public record Standing(@Nullable Role told, @Nullable ReplicationInfo info) {
 
+    /** The status of an endpoint that reports no role. */
     public static final Standing UNTOLD = new Standing(null, null);
 
     /** @param replication the reply to {@code INFO replication}; null if the endpoint does not know that command */
@@ -20,8 +22,10 @@ public record Standing(@Nullable Role told, @Nullable ReplicationInfo info) {
         if (replication == null || role == null) {
             return UNTOLD;
         }
-        boolean usual = role.equals("master") || role.equals("slave");
-        if (usual && isHistory(fields.field("master_replid")) && isOffset(fields.field("master_repl_offset"))) {
+        boolean standardRole = role.equals("master") || role.equals("slave");
+        if (standardRole
+                && isReplicationId(fields.field("master_replid"))
+                && isOffset(fields.field("master_repl_offset"))) {
             ReplicationInfo info = ReplicationInfo.parse(replication);
             return new Standing(info.role(), info);
         }
@@ -29,12 +33,12 @@ public record Standing(@Nullable Role told, @Nullable ReplicationInfo info) {
         return new Standing(role.equals("slave") || role.equals("replica") ? Role.REPLICA : Role.PRIMARY, null);
     }
 
-    private static boolean isHistory(@Nullable String id) {
+    private static boolean isReplicationId(@Nullable String id) {
         return id != null && id.chars().anyMatch(digit -> digit != '0');
     }
 
     private static boolean isOffset(@Nullable String text) {
-        return text != null && !text.isEmpty() && text.chars().allMatch(sign -> sign == '-' || Character.isDigit(sign));
+        return text != null && !text.isEmpty() && text.chars().allMatch(c -> c == '-' || Character.isDigit(c));
     }
 
     /** An endpoint that names no role counts as the primary, until it refuses a write. */
@@ -42,7 +46,7 @@ public record Standing(@Nullable Role told, @Nullable ReplicationInfo info) {
         return told == null ? Role.PRIMARY : told;
     }
 
-    /** The replication ID; null without a history. */
+    /** The replication ID; null if the endpoint reports none. */
     public @Nullable String history() {
         return info == null ? null : info.position().history();
     }

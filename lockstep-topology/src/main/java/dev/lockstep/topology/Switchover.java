@@ -1,25 +1,24 @@
 package dev.lockstep.topology;
 
-import dev.lockstep.topology.internal.switchover.SwitchoverRun;
+import dev.lockstep.topology.internal.switchover.SwitchoverContext;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A planned change of a shard's primary that has taken place, without the loss of an acknowledged write.
+ * The result of a switchover: a planned change of a shard's primary that loses no acknowledged write. {@code run} performs one.
  *
- * <p>Writes were held back at the old primary until a replica had applied all of them and had taken over. Immutable.
+ * <p>Writes were paused at the old primary until a replica had applied all of them and had taken over. Immutable.
  *
  * @param shard the shard's name such as {@code mymaster}
  * @param from the former primary, which is a replica now
- * @param to the new one
- * @param writeGap for how long no node took writes: from the moment before they were held back to the moment when the new primary took
- *     them and the old one turned them away. In a Redis Cluster, where the servers do it among themselves, it is counted from the order
- *     to them, and so too long rather than too short
- * @param cut where the new primary's history left the old one: no write that was acknowledged before has a higher offset
- * @param history the new primary's history
- * @param remarks what did not go as planned and does no harm to the data, for people; mostly empty
+ * @param to the new primary
+ * @param writeGap for how long no node accepted writes: from just before the pause until the new primary accepted them and the old one
+ *     rejected them. In a Redis Cluster it is measured from {@code CLUSTER FAILOVER}, and so is an upper bound
+ * @param cut where the new primary's replication stream forked from the old one: no write acknowledged before has a higher offset
+ * @param history the new primary's replication ID
+ * @param remarks messages about deviations that did not harm the data; usually empty
  */
 public record Switchover(
         String shard,
@@ -38,16 +37,15 @@ public record Switchover(
     }
 
     /**
-     * Makes a replica the primary of its shard. Returns when the sentinels, or the cluster, name it and the others follow
-     * it, or when that takes longer than expected, with a remark.
+     * Makes a replica the primary of its shard. Returns when the sentinels or the cluster name it and the other nodes replicate from it, or
+     * with a remark if that takes longer than expected.
      *
-     * <p>Until the order to take over is given, an interrupt of the calling thread ends it and leaves everything as it was;
-     * after that it is carried through. An interrupt stays set.
+     * <p>Until the failover command is sent, an interrupt cancels the switchover and leaves everything as it was; after that it runs to
+     * completion. The interrupt flag stays set.
      *
-     * @param watcher of the deployment, open
-     * @param target the replica that shall be primary; null: of a Sentinel group or a cluster of one shard the one that its
-     *     servers, or its offset, prefer
-     * @param progress receives lines for people about each step, on another thread. A warning begins with {@link #WARNING}
+     * @param watcher an open watcher of the deployment
+     * @param target the replica to promote. If null, the sentinels choose, or in a cluster of one shard the highest offset
+     * @param progress receives a message about each step, on another thread. A warning begins with {@link #WARNING}
      * @throws SwitchoverException if it would not be safe, or failed; it says whether anything changed
      */
     public static Switchover run(TopologyWatcher watcher, @Nullable NodeAddress target, Consumer<String> progress) {
@@ -65,10 +63,10 @@ public record Switchover(
             @Nullable NodeAddress target,
             boolean acceptDifferences,
             Consumer<String> progress) {
-        return SwitchoverRun.run(
+        return SwitchoverContext.run(
                 watcher,
-                watcher.adminConnections(SwitchoverRun.CLIENT_NAME),
-                watcher.clock(),
+                watcher.adminConnections(SwitchoverContext.CLIENT_NAME),
+                watcher.nanoClock(),
                 target,
                 acceptDifferences,
                 progress);

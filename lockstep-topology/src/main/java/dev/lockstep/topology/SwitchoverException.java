@@ -2,10 +2,7 @@ package dev.lockstep.topology;
 
 import io.lettuce.core.RedisException;
 
-/**
- * A planned switchover did not take place, or not as it should have. Its text says what was seen, what was expected and what
- * to do next.
- */
+/** Thrown if a switchover (a planned change of primary) was refused, failed or is incomplete. The message gives the cause and advice. */
 public final class SwitchoverException extends RedisException {
 
     private static final long serialVersionUID = 1L;

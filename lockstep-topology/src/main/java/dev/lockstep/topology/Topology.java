@@ -15,14 +15,14 @@ import org.jspecify.annotations.Nullable;
 public final class Topology {
 
     /** Where a range of slots begins and ends, and the shard that owns it. */
-    private record Owned(int first, int last, Shard shard) {}
+    private record OwnedRange(int first, int last, Shard shard) {}
 
     private final long version;
     private final List<Shard> shards;
     private final Map<Promise, String> unkept;
 
-    /** Made when a slot is first asked for: most topologies differ by an offset and are never asked. */
-    private volatile Owned @Nullable [] owned;
+    /** Built lazily: most topologies differ only in offsets, and never serve a slot lookup. */
+    private volatile OwnedRange @Nullable [] slotIndex;
 
     /** See {@link #version()} and {@link #shards()}. */
     public Topology(long version, List<Shard> shards) {
@@ -37,16 +37,16 @@ public final class Topology {
     }
 
     /**
-     * The client's promises that do not hold on this deployment, each with the reason. Empty where all hold, and while no primary has
-     * been asked yet, which is so in version 0.
+     * The client guarantees that do not hold on this deployment, each with the reason. Empty if all hold, and until a primary has been
+     * checked, as in version 0.
      */
     public Map<Promise, String> unkeptPromises() {
         return unkept;
     }
 
     /**
-     * Grows by one with each change of structure (a primary, a replica, a link, a history, an owner of slots); offsets may
-     * differ between two topologies of one version.
+     * Grows by one with each structural change (primary, replica, replication link, replication ID, slot owner). Offsets may differ between
+     * two topologies of one version.
      */
     public long version() {
         return version;
@@ -59,16 +59,16 @@ public final class Topology {
 
     /** The shard that owns a slot from 0 to 16383; null while none does. Cheap. */
     public @Nullable Shard shardOf(int slot) {
-        Owned[] ranges = owned;
+        OwnedRange[] ranges = slotIndex;
         if (ranges == null) {
-            ranges = ranges();
-            owned = ranges;
+            ranges = buildSlotIndex();
+            slotIndex = ranges;
         }
         int from = 0;
         int to = ranges.length - 1;
         while (from <= to) {
             int middle = (from + to) >>> 1;
-            Owned range = ranges[middle];
+            OwnedRange range = ranges[middle];
             if (slot < range.first()) {
                 to = middle - 1;
             } else if (slot > range.last()) {
@@ -88,11 +88,12 @@ public final class Topology {
         return SlotRange.of(slots);
     }
 
-    private Owned[] ranges() {
-        Owned[] ranges = shards.stream()
-                .flatMap(shard -> shard.slots().stream().map(range -> new Owned(range.first(), range.last(), shard)))
-                .toArray(Owned[]::new);
-        Arrays.sort(ranges, Comparator.comparingInt(Owned::first));
+    private OwnedRange[] buildSlotIndex() {
+        OwnedRange[] ranges = shards.stream()
+                .flatMap(shard ->
+                        shard.slots().stream().map(range -> new OwnedRange(range.first(), range.last(), shard)))
+                .toArray(OwnedRange[]::new);
+        Arrays.sort(ranges, Comparator.comparingInt(OwnedRange::first));
         return ranges;
     }
 

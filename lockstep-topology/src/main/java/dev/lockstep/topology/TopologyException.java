@@ -9,7 +9,7 @@ public final class TopologyException extends RedisException {
 
     private static final long serialVersionUID = 1L;
 
-    /** What stands in the way. */
+    /** The category of the failure. */
     public enum Kind {
         /** Nothing listens, a name does not resolve, or nothing answers in time. */
         UNREACHABLE,
@@ -40,7 +40,7 @@ public final class TopologyException extends RedisException {
         this.causes.addAll(causes);
     }
 
-    /** What stands in the way. */
+    /** The category of the failure. */
     public Kind kind() {
         return kind;
     }

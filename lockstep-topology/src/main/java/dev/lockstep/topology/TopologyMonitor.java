@@ -1,8 +1,8 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.observe.WatcherLoop;
-import dev.lockstep.topology.internal.probe.MonitorPace;
-import dev.lockstep.topology.internal.probe.Pace;
+import dev.lockstep.topology.internal.probe.MonitorPollSchedule;
+import dev.lockstep.topology.internal.probe.PollSchedule;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -10,19 +10,19 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watches many deployments on one thread, for a program that only looks on, and for a long time. Its watchers cost far less than others,
- * but learn of a moved slot seconds later, so they cannot route calls. Thread-safe.
+ * Watches many deployments on one thread, for long-running monitoring. Its watchers cost far less than others, but learn of a moved slot
+ * seconds later, so they must not be used to route commands. Thread-safe.
  */
 public final class TopologyMonitor implements AutoCloseable {
 
-    /** A turn looks at every node of its deployment, however few have answered. */
+    /** How long replies are batched, since each cycle of a watcher visits every node, however few have replied. */
     private static final Duration LINGER = Duration.ofMillis(10);
 
     private final NetworkThreads network;
     private final WatcherLoop loop = new WatcherLoop(LINGER);
     private final List<TopologyWatcher> watchers = new CopyOnWriteArrayList<>();
 
-    /** @param network stays the caller's to close, after this monitor */
+    /** @param network not owned; the caller closes it after this monitor */
     public TopologyMonitor(NetworkThreads network) {
         this.network = network;
         loop.start();
@@ -37,10 +37,12 @@ public final class TopologyMonitor implements AutoCloseable {
         return watch(deployment, reports, null);
     }
 
-    /** As {@link #watch(Deployment, Consumer)}, and also asks each primary about its data. */
-    public TopologyWatcher watch(Deployment deployment, Consumer<NodeReport> reports, @Nullable DataListener data) {
-        Pace pace = new MonitorPace(deployment.heartbeat(), reports, data, System.nanoTime());
-        TopologyWatcher watcher = TopologyWatcher.onSharedLoop(deployment, network.resources(), pace, loop);
+    /** As {@link #watch(Deployment, Consumer)}, and also polls each primary's key counts. */
+    public TopologyWatcher watch(
+            Deployment deployment, Consumer<NodeReport> reports, @Nullable DataListener dataListener) {
+        PollSchedule schedule =
+                new MonitorPollSchedule(deployment.heartbeat(), reports, dataListener, System.nanoTime());
+        TopologyWatcher watcher = TopologyWatcher.onSharedLoop(deployment, network.resources(), schedule, loop);
         watchers.add(watcher);
         return watcher;
     }

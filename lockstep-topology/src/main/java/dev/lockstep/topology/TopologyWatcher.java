@@ -1,16 +1,16 @@
 package dev.lockstep.topology;
 
-import dev.lockstep.topology.internal.Patience;
+import dev.lockstep.topology.internal.StallAwareTimeout;
 import dev.lockstep.topology.internal.connect.AsyncClient;
 import dev.lockstep.topology.internal.connect.Dialer;
 import dev.lockstep.topology.internal.observe.Diagnosis;
-import dev.lockstep.topology.internal.observe.Observation;
+import dev.lockstep.topology.internal.observe.TopologyTracker;
 import dev.lockstep.topology.internal.observe.WatcherLoop;
-import dev.lockstep.topology.internal.probe.ClientPace;
+import dev.lockstep.topology.internal.probe.ClientPollSchedule;
 import dev.lockstep.topology.internal.probe.NodeAliases;
-import dev.lockstep.topology.internal.probe.Pace;
+import dev.lockstep.topology.internal.probe.PollSchedule;
 import dev.lockstep.topology.internal.probe.ProbeContext;
-import dev.lockstep.topology.internal.probe.SharedValues;
+import dev.lockstep.topology.internal.probe.WeakInterner;
 import dev.lockstep.topology.internal.switchover.AdminConnections;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
@@ -40,25 +40,25 @@ public final class TopologyWatcher implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(TopologyWatcher.class);
 
     private final Deployment deployment;
-    private final Pace pace;
-    private final LongSupplier clock;
+    private final PollSchedule schedule;
+    private final LongSupplier nanoClock;
     private final AsyncClient client;
     /** With options of its own, since sentinels may have other certificates. */
     private final AsyncClient sentinelClient;
 
     private final HistoryGraph histories = new HistoryGraph();
-    private final NodeAliases names = new NodeAliases();
+    private final NodeAliases aliases = new NodeAliases();
     private final Dialer dialer;
-    private final Observation observation;
-    private final WatcherLoop.Seat seat;
+    private final TopologyTracker tracker;
+    private final WatcherLoop.Registration registration;
     /** Null if the loop is that of a {@link TopologyMonitor}. */
     private final @Nullable WatcherLoop ownLoop;
 
     private final List<TopologyListener> listeners = new CopyOnWriteArrayList<>();
-    /** Fails for good once somebody has waited in vain. */
-    private final CompletableFuture<Topology> first = new CompletableFuture<>();
+    /** The first verified topology. Unlike {@link #firstTopology}, it fails permanently once a wait has timed out. */
+    private final CompletableFuture<Topology> startupResult = new CompletableFuture<>();
 
-    private final CompletableFuture<Topology> firstHoweverLate = new CompletableFuture<>();
+    private final CompletableFuture<Topology> firstTopology = new CompletableFuture<>();
 
     private volatile String problem = "";
     private volatile boolean closed;
@@ -66,45 +66,45 @@ public final class TopologyWatcher implements AutoCloseable {
     private TopologyWatcher(
             Deployment deployment,
             ClientResources resources,
-            LongSupplier clock,
-            Pace pace,
+            LongSupplier nanoClock,
+            PollSchedule schedule,
             boolean isStrict,
-            @Nullable WatcherLoop shared) {
-        this.pace = pace;
+            @Nullable WatcherLoop sharedLoop) {
+        this.schedule = schedule;
         this.deployment = deployment;
-        this.clock = clock;
+        this.nanoClock = nanoClock;
         this.client = new AsyncClient(resources);
         this.dialer = new Dialer(
                 isStrict ? deployment : deployment.withoutDefaultUser(),
                 client,
                 !isStrict && deployment.mode() == Deployment.Mode.STANDALONE,
                 Deployment::asCluster,
-                Deployment::withoutGreeting);
+                Deployment::withoutHandshake);
         this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
         sentinelClient.allowSlowHandshakes(deployment);
-        WatcherLoop loop = shared == null ? new WatcherLoop(Duration.ZERO) : shared;
-        this.ownLoop = shared == null ? loop : null;
-        this.seat = loop.seat(this::turn, first::completeExceptionally);
+        WatcherLoop loop = sharedLoop == null ? new WatcherLoop(Duration.ZERO) : sharedLoop;
+        this.ownLoop = sharedLoop == null ? loop : null;
+        this.registration = loop.register(this::runCycle, startupResult::completeExceptionally);
         ProbeContext context = new ProbeContext(
                 deployment,
                 dialer,
                 client,
                 sentinelClient,
-                seat,
-                clock,
+                registration,
+                nanoClock,
                 histories,
-                names,
-                new SharedValues(),
-                pace,
+                aliases,
+                new WeakInterner(),
+                schedule,
                 isStrict,
-                deployment.firstSeedWrites());
-        this.observation = new Observation(context, new Publisher());
+                deployment.isFirstSeedWriter());
+        this.tracker = new TopologyTracker(context, new Publisher());
     }
 
-    private TopologyWatcher started() {
+    private TopologyWatcher start() {
         LOG.debug("Watching {}", deployment);
-        seat.begin();
+        registration.activate();
         if (ownLoop != null) {
             ownLoop.start();
         }
@@ -120,21 +120,22 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * Watches a deployment; returns once its primary is verified, in a Redis Cluster the primary of every shard that can be
-     * reached within a connect timeout: shards without one and slots without a shard are published as such. Where trying
-     * again can help, it is tried again for as long as a call may take: a failover may be under way. See
-     * {@link #awaitPrimary()} for how that time is counted. Every node must show its replication history, or else its role and
-     * its run ID.
+     * Starts watching a deployment, and returns once its primary is verified. In a Redis Cluster that means every primary that is reachable
+     * within the connect timeout; shards without one, and unowned slots, are published as such.
      *
-     * @param resources Lettuce's threads; stay the caller's to shut down, after this watcher
-     * @param clock monotonic nanoseconds
-     * @throws TopologyException if there is none, with what each server answered
+     * <p>Transient failures are retried for the deployment's call timeout, since a failover may be in progress; see
+     * {@link #awaitPrimary()}. Every node must report a replication ID, or else its role and its run ID.
+     *
+     * @param resources not owned; the caller shuts them down after this watcher
+     * @param nanoClock a monotonic clock
+     * @throws TopologyException if no primary is found, with each server's reply
      */
-    public static TopologyWatcher open(Deployment deployment, ClientResources resources, LongSupplier clock) {
-        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, clock, Pace.ROUTING, true, null);
+    public static TopologyWatcher open(Deployment deployment, ClientResources resources, LongSupplier nanoClock) {
+        TopologyWatcher watcher =
+                new TopologyWatcher(deployment, resources, nanoClock, PollSchedule.ROUTING, true, null);
         boolean opened = false;
         try {
-            watcher.started().awaitPrimary();
+            watcher.start().awaitPrimary();
             opened = true;
             return watcher;
         } finally {
@@ -145,30 +146,33 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * Watches a deployment that need not be there yet. Until its primary is verified, {@link #current} has none, and {@link
-     * #problem} says why.
+     * Starts watching without waiting for the deployment to be available. Until its primary is verified, {@link #current} has none, and
+     * {@link #problem} says why.
      *
-     * <p>This watcher takes the endpoints as they are. A node may show no history, and a single server's address may lead to a Redis
-     * Cluster: see {@link Topology#unkeptPromises()} and {@link #deployment()}.
+     * <p>This watcher is lenient: a node may report no replication ID, and a standalone address may lead to a Redis Cluster. See
+     * {@link Topology#unkeptPromises()} and {@link #deployment()}.
      */
     public static TopologyWatcher openLater(Deployment deployment, ClientResources resources) {
-        return new TopologyWatcher(deployment, resources, System::nanoTime, Pace.ROUTING, false, null).started();
+        return new TopologyWatcher(deployment, resources, System::nanoTime, PollSchedule.ROUTING, false, null).start();
     }
 
     /**
-     * As {@link #openLater}, for a process that may be one of hundreds. It asks less often, and in an outage no more than its share.
+     * As {@link #openLater}, for a client process that may be one of hundreds. It polls less often, and is rate-limited in an outage. Both
+     * suppliers must be fast and thread-safe.
      *
-     * @param callsWait whether the process has calls that wait. Must be quick, and safe from any thread
-     * @param inUse whether it has made calls lately, or relies on the topology in another way. Likewise
+     * @param hasWaitingCalls whether the process has calls that wait
+     * @param inUse whether it has made calls lately, or relies on the topology in another way
      */
     public static TopologyWatcher openForClient(
-            Deployment deployment, ClientResources resources, BooleanSupplier callsWait, BooleanSupplier inUse) {
-        Pace pace = new ClientPace(deployment, deployment.hasHeartbeat(), callsWait, inUse, System.nanoTime());
-        return new TopologyWatcher(deployment, resources, System::nanoTime, pace, false, null).started();
+            Deployment deployment, ClientResources resources, BooleanSupplier hasWaitingCalls, BooleanSupplier inUse) {
+        PollSchedule schedule = new ClientPollSchedule(
+                deployment, deployment.hasHeartbeat(), hasWaitingCalls, inUse, System.nanoTime());
+        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, false, null).start();
     }
 
-    static TopologyWatcher onSharedLoop(Deployment deployment, ClientResources resources, Pace pace, WatcherLoop loop) {
-        return new TopologyWatcher(deployment, resources, System::nanoTime, pace, false, loop).started();
+    static TopologyWatcher onSharedLoop(
+            Deployment deployment, ClientResources resources, PollSchedule schedule, WatcherLoop loop) {
+        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, false, loop).start();
     }
 
     /** Why no primary has ever been verified, for people; empty once one has. */
@@ -183,14 +187,16 @@ public final class TopologyWatcher implements AutoCloseable {
      * @throws TopologyException if there is none within the time that a call may take, with what each server answered
      */
     public void awaitPrimary() {
-        awaitPrimary(Patience.LONGEST_STALL);
+        awaitPrimary(StallAwareTimeout.MAX_STALL_NANOS);
     }
 
     /** Waits for the first primary. Unlike {@link #awaitPrimary()}, this can succeed after an earlier wait has timed out. */
     public void awaitTopology() {
         try {
-            long timeout = TimeUnit.NANOSECONDS.convert(deployment.timeout());
-            if (!closed && Patience.await(firstHoweverLate, timeout, this::round, Patience.LONGEST_STALL)) {
+            long timeoutNanos = TimeUnit.NANOSECONDS.convert(deployment.timeout());
+            if (!closed
+                    && StallAwareTimeout.await(
+                            firstTopology, timeoutNanos, this::pingThreads, StallAwareTimeout.MAX_STALL_NANOS)) {
                 return;
             }
         } catch (TimeoutException e) {
@@ -198,29 +204,33 @@ public final class TopologyWatcher implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        if (!firstHoweverLate.isDone()) {
+        if (!firstTopology.isDone()) {
             throw new TopologyException(TopologyException.Kind.NO_PRIMARY, problem);
         }
     }
 
-    void awaitPrimary(long longestStall) {
+    void awaitPrimary(long maxStallNanos) {
         try {
-            if (!Patience.await(first, TimeUnit.NANOSECONDS.convert(deployment.timeout()), this::round, longestStall)) {
-                seat.execute(() ->
-                        first.completeExceptionally(observation.diagnosis().exception()));
+            if (!StallAwareTimeout.await(
+                    startupResult,
+                    TimeUnit.NANOSECONDS.convert(deployment.timeout()),
+                    this::pingThreads,
+                    maxStallNanos)) {
+                registration.execute(() ->
+                        startupResult.completeExceptionally(tracker.diagnosis().toException()));
             }
         } catch (TimeoutException e) {
-            first.completeExceptionally(new TopologyException(
+            startupResult.completeExceptionally(new TopologyException(
                     TopologyException.Kind.UNREACHABLE,
                     "No verified primary for " + deployment
                             + ". A thread of this process that reads the servers' answers"
-                            + " has stood still for " + TimeUnit.NANOSECONDS.toSeconds(longestStall)
+                            + " has stood still for " + TimeUnit.NANOSECONDS.toSeconds(maxStallNanos)
                             + " s. Give the process more processor time, and do not block Lettuce's threads"));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new TopologyException(TopologyException.Kind.UNREACHABLE, "Interrupted while connecting");
         }
-        Throwable failure = first.handle((topology, why) -> why).join();
+        Throwable failure = startupResult.handle((topology, reason) -> reason).join();
         if (failure instanceof LinkageError) {
             throw new IllegalStateException(
                     "The versions of Lettuce and Netty on the class path do not work together (" + failure
@@ -233,14 +243,16 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /** A future that is done when each thread of this watcher has run a task. */
-    private CompletableFuture<?> round() {
+    private CompletableFuture<?> pingThreads() {
         return CompletableFuture.allOf(
-                CompletableFuture.runAsync(() -> {}, seat), client.round(), sentinelClient.round());
+                CompletableFuture.runAsync(() -> {}, registration),
+                client.pingEventLoops(),
+                sentinelClient.pingEventLoops());
     }
 
     /** The latest topology, offsets included. */
     public Topology current() {
-        return observation.current();
+        return tracker.current();
     }
 
     /**
@@ -248,7 +260,7 @@ public final class TopologyWatcher implements AutoCloseable {
      * replicas.
      */
     public Topology seen() {
-        return observation.seen();
+        return tracker.currentOrUnverified();
     }
 
     /**
@@ -264,22 +276,22 @@ public final class TopologyWatcher implements AutoCloseable {
         return sentinelClient.connectAsync(StringCodec.UTF8, deployment.sentinelNode(sentinel));
     }
 
-    /** How the histories seen so far descend from each other; grows by itself. */
+    /** The ancestry of the replication IDs seen so far, which the watcher keeps up to date. */
     public HistoryGraph histories() {
         return histories;
     }
 
     /** Every known sentinel and its last answer, ordered by address; empty without sentinels. */
     public List<SentinelView> sentinels() {
-        return observation.sentinels();
+        return tracker.sentinels();
     }
 
     /**
-     * How long a failover takes; null if the servers have not told. A single server's address never does. A Redis Cluster tells only a
-     * {@linkplain #openForClient client's watcher} that may run {@code CONFIG GET}, once for each connection.
+     * How long a failover is expected to take; null if unknown, as always in standalone mode. In a Redis Cluster only a
+     * {@linkplain #openForClient client's watcher} reads it, with {@code CONFIG GET} once per connection.
      */
     public @Nullable FailoverTiming failoverTiming() {
-        return observation.failoverTiming();
+        return tracker.failoverTiming();
     }
 
     /**
@@ -287,12 +299,12 @@ public final class TopologyWatcher implements AutoCloseable {
      * null. It may have been replaced beyond a network partition. Each change comes with a new version of the topology.
      */
     public @Nullable NodeAddress isolatedPrimary() {
-        return observation.isolatedPrimary();
+        return tracker.isolatedPrimary();
     }
 
-    /** The address that the topology uses for a node, given its IP address or a host name that it announces. */
-    public NodeAddress known(NodeAddress named) {
-        return names.known(named);
+    /** The canonical address that the topology uses for a node, given its IP address or a host name that it announces. */
+    public NodeAddress known(NodeAddress address) {
+        return aliases.canonical(address);
     }
 
     public void addListener(TopologyListener listener) {
@@ -308,10 +320,10 @@ public final class TopologyWatcher implements AutoCloseable {
      * redirection of a Redis Cluster names, is asked whether it belongs to the deployment. Cheap, from any thread; repeated
      * calls for a node count as one until it is asked.
      *
-     * @param why for the log
+     * @param reason for the log
      */
-    public void suspect(NodeAddress node, String why) {
-        observation.suspect(node, why);
+    public void suspect(NodeAddress node, String reason) {
+        tracker.suspect(node, reason);
     }
 
     /**
@@ -320,46 +332,46 @@ public final class TopologyWatcher implements AutoCloseable {
      * @param server one of the deployment's sentinels, or without sentinels a node of its Redis Cluster. The caller vouches for that
      */
     public void bootstrapFrom(NodeAddress server) {
-        observation.bootstrapFrom(server);
+        tracker.bootstrapFrom(server);
     }
 
     /**
-     * Takes a node's INFO that the caller has read. If it differs from the topology, the watcher probes the node at once, and does not
-     * rely on this INFO. Cheap, from any thread.
+     * Reports a node's INFO that the caller has read. If it contradicts the topology, the watcher polls the node at once, rather than
+     * trusting it. Cheap, from any thread.
      */
-    public void learn(NodeAddress node, ReplicationInfo seen) {
-        observation.learn(node, seen);
+    public void learn(NodeAddress node, ReplicationInfo info) {
+        tracker.onReplicationInfo(node, info);
     }
 
     /**
-     * Takes the outcome of a caller's new connection. An address may lead to another server than the one that this watcher talks to.
-     * Cheap, from any thread.
+     * Reports which server a caller's new connection has reached, since DNS or a load balancer may lead it to another server than this
+     * watcher's connection. Cheap, from any thread.
      *
-     * @param expected whether the connection has found the server that the topology has at this address
-     * @param seen what it has found; null if that shows no history
+     * @param expected whether it is the server that the topology has at this address
+     * @param info that server's state; null if it reports no replication ID
      */
-    public void landed(NodeAddress address, boolean expected, @Nullable ReplicationInfo seen) {
-        observation.landed(address, expected, seen);
+    public void landed(NodeAddress address, boolean expected, @Nullable ReplicationInfo info) {
+        tracker.onNewConnection(address, expected, info);
     }
 
-    /** Whether a connection has {@link #landed} at another primary, and {@link #current} does not yet show what follows from that. */
+    /** Whether {@link #landed} has reported an unexpected primary, and {@link #current} does not reflect that report yet. */
     public boolean isWeighingRival() {
-        return observation.isWeighingRival();
+        return tracker.hasUnpublishedPrimaryMismatch();
     }
 
     /** The longest pause, in nanoseconds, that a caller should make between two attempts to connect to a server that answers. */
     public long dialPause() {
-        return pace.dialPause(Integer.MAX_VALUE, true);
+        return schedule.dialDelayNanos(Integer.MAX_VALUE, true);
     }
 
-    /** The pause, in nanoseconds, that a caller should reach between two questions to a replica that does not advance. */
+    /** The delay, in nanoseconds, to which a caller should back off between offset queries to a replica that does not advance. */
     public long questionPause() {
-        return pace.questionPause();
+        return schedule.replicaQueryDelayNanos();
     }
 
     /**
-     * The deployment as it has turned out, which is final from the first verified topology on. Its mode is CLUSTER if a single server's
-     * address has led to one, and its settings for connections are those that the endpoint takes.
+     * The effective deployment, final from the first verified topology on. Its mode is CLUSTER if a standalone address has led to a
+     * cluster, and its connection settings are adapted to the endpoint.
      */
     public Deployment deployment() {
         return dialer.deployment();
@@ -370,23 +382,23 @@ public final class TopologyWatcher implements AutoCloseable {
         return new AdminConnections(dialer, client, sentinelClient, clientName);
     }
 
-    LongSupplier clock() {
-        return clock;
+    LongSupplier nanoClock() {
+        return nanoClock;
     }
 
-    /** Passes on what {@link #observation} publishes. */
-    private final class Publisher implements Observation.Results {
+    /** Passes on what {@link #tracker} publishes. */
+    private final class Publisher implements TopologyTracker.Listener {
         @Override
-        public void unverified(Diagnosis diagnosis) {
-            TopologyException why = diagnosis.exception();
-            problem = String.valueOf(why.getMessage());
-            if (!first.isDone() && diagnosis.hopeless()) {
-                first.completeExceptionally(why);
+        public void onUnverified(Diagnosis diagnosis) {
+            TopologyException reason = diagnosis.toException();
+            problem = String.valueOf(reason.getMessage());
+            if (!startupResult.isDone() && diagnosis.isPermanentFailure()) {
+                startupResult.completeExceptionally(reason);
             }
         }
 
         @Override
-        public void verified(Topology before, Topology after) {
+        public void onVerified(Topology before, Topology after) {
             problem = "";
             if (after.version() != before.version()) {
                 LOG.debug("{}", after);
@@ -398,13 +410,13 @@ public final class TopologyWatcher implements AutoCloseable {
                     }
                 }
             }
-            first.complete(after);
-            firstHoweverLate.complete(after);
+            startupResult.complete(after);
+            firstTopology.complete(after);
         }
     }
 
-    private long turn(boolean news) {
-        return observation.turn(news);
+    private long runCycle(boolean hasEvents) {
+        return tracker.runCycle(hasEvents);
     }
 
     /** Ends the observation: afterwards no thread or connection of it is left. {@link #current()} stays as it was. */
@@ -413,11 +425,11 @@ public final class TopologyWatcher implements AutoCloseable {
         if (!closed) {
             closed = true;
             LOG.debug("Stopped watching {}", deployment);
-            seat.leave();
+            registration.cancel();
             if (ownLoop != null) {
                 ownLoop.close();
             }
-            first.completeExceptionally(
+            startupResult.completeExceptionally(
                     new TopologyException(TopologyException.Kind.UNREACHABLE, "Closed while connecting"));
             CompletableFuture.allOf(
                             client.shutdownAsync(0, 0, TimeUnit.MILLISECONDS),

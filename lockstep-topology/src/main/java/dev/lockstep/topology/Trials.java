@@ -2,7 +2,7 @@ package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.switchover.AdminConnections;
-import dev.lockstep.topology.internal.switchover.FollowTrial;
+import dev.lockstep.topology.internal.switchover.ReplicationLoginCheck;
 import dev.lockstep.topology.internal.switchover.SentinelVoteCheck;
 import io.lettuce.core.RedisException;
 import java.util.Collection;
@@ -13,10 +13,11 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out by trying what a server's settings do not show: which logins work, and which sentinels may vote. Changes nothing, but a
- * server notes a refused login in its {@code ACL LOG}. Not thread-safe.
+ * Live tests of what a server's settings do not show: whether replication logins work, whether anonymous access is possible, and whether
+ * sentinels accept each other's vote requests. They change nothing, but a server records a rejected login in its {@code ACL LOG}. Not
+ * thread-safe.
  *
- * <p>Each method throws a {@link RedisException} if a server does not answer.
+ * <p>Each method throws a {@link RedisException} if a server does not reply.
  */
 public final class Trials implements AutoCloseable {
 
@@ -28,7 +29,7 @@ public final class Trials implements AutoCloseable {
      */
     public record Logins(Map<NodeAddress, List<String>> refusals, List<Fix> fixes) {
 
-        /** Nothing is known against any login. */
+        /** No login was rejected. */
         public static final Logins FINE = new Logins(Map.of(), List.of());
     }
 
@@ -58,34 +59,37 @@ public final class Trials implements AutoCloseable {
 
     /** Tries {@code masteruser} and {@code masterauth} of each node at each other one; {@code nodes} include the primary. */
     public Logins logins(NodeAddress primary, Collection<NodeAddress> nodes) {
-        FollowTrial trial = new FollowTrial(connections);
+        ReplicationLoginCheck check = new ReplicationLoginCheck(connections);
         Map<NodeAddress, List<String>> refusals = new TreeMap<>();
-        for (NodeAddress next : nodes) {
+        for (NodeAddress successor : nodes) {
             List<String> objections =
-                    trial.decide(primary, List.of(next), nodes, false).objections();
+                    check.decide(primary, List.of(successor), nodes, false).objections();
             if (!objections.isEmpty()) {
-                refusals.put(next, objections);
+                refusals.put(successor, objections);
             }
         }
-        return new Logins(refusals, trial.decide(primary, nodes, nodes, false).fixes());
+        return new Logins(refusals, check.decide(primary, nodes, nodes, false).fixes());
     }
 
-    /** Whether a client that has not logged in may ask a data node about its keys. */
+    /** Whether the node serves unauthenticated clients, tested with {@code DBSIZE}. */
     public boolean servesStrangers(NodeAddress node) {
-        AdminConnection stranger = connections.another(node);
+        AdminConnection connection = connections.newConnection(node);
         try {
-            return stranger.refusal("RESET") == null && stranger.refusal("DBSIZE") == null;
+            return connection.executeForError("RESET") == null && connection.executeForError("DBSIZE") == null;
         } finally {
-            CompletableFuture<Void> unused = stranger.close();
+            CompletableFuture<Void> unused = connection.close();
         }
     }
 
-    /** Returns the ACL user that sentinels log in with, if this sentinel refuses its vote requests. Null if it accepts them or does not say. */
+    /**
+     * Returns the ACL user that sentinels log in with, if this sentinel denies it vote requests. Null if it allows them, or rejects the
+     * test.
+     */
     public @Nullable String userWithoutVote(NodeAddress sentinel) {
         return SentinelVoteCheck.userWithoutVote(connections.sentinel(sentinel), connections.deployment());
     }
 
-    /** As {@link #userWithoutVote}, but throws the error reply of a sentinel that does not say. */
+    /** As {@link #userWithoutVote}, but throws the error reply if the sentinel rejects the test. */
     public @Nullable String tryVote(NodeAddress sentinel) {
         return SentinelVoteCheck.tryVote(connections.sentinel(sentinel), connections.deployment());
     }

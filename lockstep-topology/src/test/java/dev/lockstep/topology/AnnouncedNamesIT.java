@@ -170,7 +170,7 @@ class AnnouncedNamesIT {
             });
             assertThat(Duration.ofNanos(System.nanoTime() - movedAt))
                     .as("no failover has to be waited for")
-                    .isLessThan(Duration.ofNanos(PrimaryDecision.PATIENCE));
+                    .isLessThan(Duration.ofNanos(PrimaryDecision.GRACE_PERIOD_NANOS));
         }
     }
 

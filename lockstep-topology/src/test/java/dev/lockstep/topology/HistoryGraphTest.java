@@ -61,7 +61,7 @@ class HistoryGraphTest {
         graph.continues("b", "c", 10);
         graph.continues("b", "b", 10);
         assertThat(fate("a", 1, "c")).isEqualTo(UNKNOWN);
-        assertThat(graph.descends("c", "a")).isFalse();
+        assertThat(graph.isDescendant("c", "a")).isFalse();
     }
 
     @Test
@@ -69,9 +69,9 @@ class HistoryGraphTest {
         graph.continues("b", "a", 10);
         graph.continues("c", "b", 5);
 
-        assertThat(graph.descends("c", "a")).isTrue();
-        assertThat(graph.descends("a", "c")).isFalse();
-        assertThat(graph.descends("a", "a")).isFalse();
+        assertThat(graph.isDescendant("c", "a")).isTrue();
+        assertThat(graph.isDescendant("a", "c")).isFalse();
+        assertThat(graph.isDescendant("a", "a")).isFalse();
     }
 
     @Test

@@ -99,12 +99,12 @@ class ReplicationInfoTest {
         ReplicationInfo primary = ReplicationInfo.parse(
                 primary("connected_slaves:1\r\nslave0:ip=10.0.0.2,port=7002,state=online,offset=1400,lag=1\r\n"));
 
-        assertThat(ReplicationAddresses.translated(primary, a -> new NodeAddress("nat", a.port()))
+        assertThat(ReplicationAddresses.withTranslatedAddresses(primary, a -> new NodeAddress("nat", a.port()))
                         .replicas()
                         .get(0)
                         .address())
                 .isEqualTo(new NodeAddress("nat", 7002));
-        assertThat(ReplicationAddresses.translated(
+        assertThat(ReplicationAddresses.withTranslatedAddresses(
                                 ReplicationInfo.parse(REPLICA), a -> new NodeAddress("nat", a.port()))
                         .primary())
                 .isEqualTo(new NodeAddress("nat", 7001));

@@ -4,7 +4,7 @@ import dev.lockstep.watch.internal.web.AccessPolicy;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Where a web server listens, and which requests it answers. Only this machine may ask without a token. */
+/** The listen address and access control of an HTTP server. A token is required unless it listens on a loopback address. */
 public final class Access {
 
     final AccessPolicy policy;
@@ -28,9 +28,9 @@ public final class Access {
      * As {@link #of}, with a token that is read again for each request. While the source has no fit token, perhaps since its file is
      * being written, the previous one counts.
      *
-     * @param source throws IllegalArgumentException if it has no token
+     * @param tokenSource throws IllegalArgumentException if it has no token
      */
-    public static Access withChangingToken(String listen, Supplier<String> source) {
-        return new Access(AccessPolicy.withChangingToken(listen, source));
+    public static Access withChangingToken(String listen, Supplier<String> tokenSource) {
+        return new Access(AccessPolicy.withChangingToken(listen, tokenSource));
     }
 }

@@ -1,14 +1,17 @@
 package dev.lockstep.watch;
 
 import dev.lockstep.watch.internal.io.HttpReply;
-import dev.lockstep.watch.internal.monitor.FollowedCopy;
+import dev.lockstep.watch.internal.monitor.CopyMonitor;
 import dev.lockstep.watch.internal.web.WebServer;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.net.URI;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** The HTTP server of a running copy: its state for {@code watch}, its meters, and the answers to probes. */
+/**
+ * The HTTP server of a running {@code lockstep sync}. It serves the state for {@code lockstep watch}, Prometheus metrics, and liveness and
+ * readiness probes.
+ */
 public final class CopyServer implements AutoCloseable {
 
     private final WebServer server;
@@ -23,7 +26,7 @@ public final class CopyServer implements AutoCloseable {
         server = new WebServer(
                 access.policy,
                 Map.ofEntries(
-                        Map.entry(FollowedCopy.PATH, query -> HttpReply.json(state.get())),
+                        Map.entry(CopyMonitor.PATH, query -> HttpReply.json(state.get())),
                         Map.entry("/metrics", query -> HttpReply.metrics(meters)),
                         Map.entry("/healthz", query -> HttpReply.text(200, "ok")),
                         Map.entry("/readyz", query -> readiness(state.get()))));

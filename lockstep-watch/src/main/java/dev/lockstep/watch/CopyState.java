@@ -33,15 +33,15 @@ public record CopyState(
         @Nullable Comparison comparison,
         @Nullable String member) {
 
-    /** Checks that what every release tells is there. */
+    /** Checks the fields that every release writes. */
     public CopyState {
-        Json.required(from, to, phase);
+        Json.requireFields(from, to, phase);
         if (member != null && !member.matches("\\d{1,4}/\\d{1,4}")) { // watch lists as many members as it claims
             throw new IllegalArgumentException("no member: " + member);
         }
     }
 
-    /** The state of a whole copy. */
+    /** The state of a copy that is not split into several processes. */
     public CopyState(
             int schemaVersion,
             String from,
@@ -85,9 +85,9 @@ public record CopyState(
             long different,
             @Nullable String example) {
 
-        /** Checks that what every release tells is there. */
+        /** Checks the fields that every release writes. */
         public Comparison {
-            Json.required(at, verdict);
+            Json.requireFields(at, verdict);
         }
     }
 }

@@ -4,7 +4,7 @@ import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.Observatory;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Topology;
-import dev.lockstep.watch.internal.alarm.Alarms;
+import dev.lockstep.watch.internal.alarm.AlarmDispatcher;
 import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.io.Threads;
 import dev.lockstep.watch.internal.model.AlarmView;
@@ -15,17 +15,17 @@ import dev.lockstep.watch.internal.model.WatchState;
 import dev.lockstep.watch.internal.model.WatchState.BackupView;
 import dev.lockstep.watch.internal.model.WatchState.CopyView;
 import dev.lockstep.watch.internal.model.WatchState.DeploymentState;
-import dev.lockstep.watch.internal.monitor.Censuses;
+import dev.lockstep.watch.internal.monitor.BackupMonitor;
+import dev.lockstep.watch.internal.monitor.CopyMonitor;
 import dev.lockstep.watch.internal.monitor.CopyRules;
-import dev.lockstep.watch.internal.monitor.Examiner;
-import dev.lockstep.watch.internal.monitor.FollowedBackup;
-import dev.lockstep.watch.internal.monitor.FollowedCopy;
-import dev.lockstep.watch.internal.monitor.FollowedDeployment;
+import dev.lockstep.watch.internal.monitor.DataSampleBuffer;
+import dev.lockstep.watch.internal.monitor.DeploymentMonitor;
+import dev.lockstep.watch.internal.monitor.DoctorScheduler;
+import dev.lockstep.watch.internal.monitor.HistorySaver;
 import dev.lockstep.watch.internal.monitor.HistoryStore;
 import dev.lockstep.watch.internal.monitor.HistoryStore.Stored;
 import dev.lockstep.watch.internal.monitor.ReplicaRules;
-import dev.lockstep.watch.internal.monitor.Saver;
-import dev.lockstep.watch.internal.web.Board;
+import dev.lockstep.watch.internal.web.StateEndpoints;
 import dev.lockstep.watch.internal.web.WebServer;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -52,84 +52,88 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Follows deployments, copies and backups until it is closed, and serves what it sees.
+ * The monitoring service behind {@code lockstep watch}. It monitors Redis deployments, copies (running {@code lockstep sync} jobs) and
+ * backups, serves their state over HTTP, and raises alarms.
  *
- * <p>One thread owns the state. It takes a turn every second, and whenever a topology changes. It never waits for a server or a disk.
+ * <p>One thread owns the state. It updates it every second and on each topology change, and never blocks on a server or a disk.
  */
 public final class Watch implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(Watch.class);
 
     /** The polls fall on whole seconds of the monotonic clock. By this much later their answers are in. */
-    private static final long AFTER_THE_POLLS = Duration.ofMillis(150).toNanos();
+    private static final long CYCLE_OFFSET_NANOS = Duration.ofMillis(150).toNanos();
 
-    /** A census costs several polls, so many servers are asked less often. */
-    private static final long CENSUS_MILLIS_PER_SERVER = 50;
+    /** Sampling a primary's key counts costs as much as several polls, so the interval grows with the number of servers. */
+    private static final long SAMPLE_MILLIS_PER_SERVER = 50;
 
-    private static final long LONGEST_CENSUS_MILLIS = 9_000;
+    private static final long MAX_SAMPLE_INTERVAL_MILLIS = 9_000;
 
     private static final long WRITE_POLL_MILLIS = 40;
-    private static final long SECONDS_TO_END = 5;
+    private static final long SHUTDOWN_TIMEOUT_SECONDS = 5;
 
     private final Clock clock = Clock.systemUTC();
     private final List<Acceptance> acceptances;
     private final HistoryStore store;
-    private final Saver saver;
-    private final Alarms alarms;
-    private final Board board;
+    private final HistorySaver saver;
+    private final AlarmDispatcher alarms;
+    private final StateEndpoints endpoints;
     private final WebServer server;
     private final Observatory observatory;
-    private final ScheduledThreadPoolExecutor thread =
-            new ScheduledThreadPoolExecutor(1, Threads.named("lockstep-watch"), new ThreadPoolExecutor.DiscardPolicy());
-    private final ExecutorService askers = Executors.newCachedThreadPool(Threads.named("lockstep-asker"));
+    private final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(
+            1, Threads.daemonFactory("lockstep-watch"), new ThreadPoolExecutor.DiscardPolicy());
+    private final ExecutorService ioExecutor = Executors.newCachedThreadPool(Threads.daemonFactory("lockstep-asker"));
 
-    private final Map<FollowedDeployment, Examiner> deployments = new LinkedHashMap<>();
-    private final List<FollowedCopy> copies = new ArrayList<>();
-    private final List<FollowedBackup> backups = new ArrayList<>();
+    private final Map<DeploymentMonitor, DoctorScheduler> deployments = new LinkedHashMap<>();
+    private final List<CopyMonitor> copies = new ArrayList<>();
+    private final List<BackupMonitor> backups = new ArrayList<>();
 
     /** The findings by name, as of the last alarms. */
-    private final Map<String, List<Issue>> alarmed = new HashMap<>();
+    private final Map<String, List<Issue>> alarmedByName = new HashMap<>();
 
-    private volatile Duration censusInterval = FollowedDeployment.INTERVAL;
-    private boolean awaitsWrites;
-    private boolean willPublish;
+    private volatile Duration sampleInterval = DeploymentMonitor.INTERVAL;
+    private boolean pollingFirstWrites;
+    private boolean publishScheduled;
 
     private Watch(WatchSettings settings, HistoryStore store) {
         Map<String, Stored> stored = new HashMap<>();
         settings.names().forEach(name -> stored.put(name, store.load(name)));
         this.store = store;
         this.acceptances = List.copyOf(settings.acceptances);
-        this.saver = new Saver(store);
-        this.alarms = new Alarms(settings.receivers, settings.names(), settings.alarmOn, settings.history, clock);
-        this.board = new Board(state(List.of(), List.of(), List.of(), clock.millis()), clock, alarms::failed);
-        this.server = new WebServer(settings.access.policy, board.routes());
+        this.saver = new HistorySaver(store);
+        this.alarms = new AlarmDispatcher(
+                settings.receivers, settings.names(), settings.alarmOn, settings.historyFolder, clock);
+        this.endpoints = new StateEndpoints(
+                buildState(List.of(), List.of(), List.of(), clock.millis()), clock, alarms::failedCount);
+        this.server = new WebServer(settings.access.policy, endpoints.routes());
         this.observatory = new Observatory();
-        thread.execute(() -> {
+        loop.execute(() -> {
             settings.deployments.forEach((name, deployment) ->
-                    follow(name, deployment, stored.getOrDefault(name, Stored.EMPTY), settings.replicaLag));
-            stored.forEach((name, each) -> alarmed.put(name, each.alarmed()));
+                    addDeployment(name, deployment, stored.getOrDefault(name, Stored.EMPTY), settings.replicaLag));
+            stored.forEach((name, each) -> alarmedByName.put(name, each.alarmedIssues()));
             settings.copies.forEach((name, urls) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
-                copies.add(new FollowedCopy(name, urls, settings.access.policy::token, settings.copyLag, issues));
+                copies.add(new CopyMonitor(name, urls, settings.access.policy::token, settings.copyLag, issues));
             });
             settings.backups.forEach((name, backup) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
-                backups.add(new FollowedBackup(name, backup, issues));
+                backups.add(new BackupMonitor(name, backup, issues));
             });
-            turn();
+            runCycle();
         });
-        long interval = FollowedDeployment.INTERVAL.toNanos();
-        long first = interval - Math.floorMod(System.nanoTime(), interval) + AFTER_THE_POLLS;
-        var unused = thread.scheduleAtFixedRate(guarded(this::turn), first, interval, TimeUnit.NANOSECONDS);
+        long intervalNanos = DeploymentMonitor.INTERVAL.toNanos();
+        long initialDelayNanos = intervalNanos - Math.floorMod(System.nanoTime(), intervalNanos) + CYCLE_OFFSET_NANOS;
+        var unused = loop.scheduleAtFixedRate(
+                loggingFailures(this::runCycle), initialDelayNanos, intervalNanos, TimeUnit.NANOSECONDS);
     }
 
     /**
-     * Begins to follow and to serve. No server needs to answer.
+     * Starts monitoring and serving. No Redis server needs to be reachable.
      *
-     * @throws UncheckedIOException if the address or the folder cannot be used
+     * @throws UncheckedIOException if the listen address or the history folder cannot be used
      */
     public static Watch start(WatchSettings settings) {
-        HistoryStore store = new HistoryStore(settings.history);
+        HistoryStore store = new HistoryStore(settings.historyFolder);
         try {
             return new Watch(settings, store);
         } catch (RuntimeException e) {
@@ -141,7 +145,8 @@ public final class Watch implements AutoCloseable {
     /** The codes of the findings that only watch has. */
     public static List<String> codes() {
         return Stream.concat(
-                        Stream.of(Loss.CODE, ReplicaRules.LAGGING, Examiner.NOT_EXAMINED), CopyRules.CODES.stream())
+                        Stream.of(Loss.CODE, ReplicaRules.LAGGING, DoctorScheduler.NOT_EXAMINED),
+                        CopyRules.CODES.stream())
                 .toList();
     }
 
@@ -151,7 +156,7 @@ public final class Watch implements AutoCloseable {
      * @param lines gets a line about each receiver
      */
     public static boolean testAlarm(WatchSettings settings, Consumer<String> lines) throws InterruptedException {
-        return Alarms.test(settings.receivers, Clock.systemUTC(), lines);
+        return AlarmDispatcher.sendTestAlarm(settings.receivers, Clock.systemUTC(), lines);
     }
 
     /** The address of the page. */
@@ -159,160 +164,180 @@ public final class Watch implements AutoCloseable {
         return server.uri();
     }
 
-    private void follow(String name, Deployment deployment, Stored stored, Duration mostLag) {
-        FollowedDeployment followed = new FollowedDeployment(
-                name, deployment, stored, observatory, new Censuses(clock, () -> censusInterval), mostLag, clock);
-        Examiner examiner = new Examiner(
-                deployments.size(), followed, stored, askers, clock, () -> thread.execute(guarded(this::publishSoon)));
-        deployments.put(followed, examiner);
-        board.add(name, followed.history);
-        followed.observation.watcher().addListener((before, after) -> {
-            long now = clock.millis();
-            thread.execute(guarded(() -> changed(followed, examiner, after, now)));
+    private void addDeployment(String name, Deployment deployment, Stored stored, Duration maxLag) {
+        DeploymentMonitor monitor = new DeploymentMonitor(
+                name,
+                deployment,
+                stored,
+                observatory,
+                new DataSampleBuffer(clock, () -> sampleInterval),
+                maxLag,
+                clock);
+        DoctorScheduler doctor = new DoctorScheduler(
+                deployments.size(),
+                monitor,
+                stored,
+                ioExecutor,
+                clock,
+                () -> loop.execute(loggingFailures(this::publishSoon)));
+        deployments.put(monitor, doctor);
+        endpoints.addHistory(name, monitor.history);
+        monitor.observation.watcher().addListener((before, after) -> {
+            long nowMillis = clock.millis();
+            loop.execute(loggingFailures(() -> onTopologyChanged(monitor, doctor, after, nowMillis)));
         });
     }
 
-    private void turn() {
-        long now = clock.millis();
+    private void runCycle() {
+        long nowMillis = clock.millis();
         deployments
                 .keySet()
-                .forEach(each -> each.look(each.observation.watcher().seen(), now));
-        int servers = servers();
-        censusInterval = Duration.ofMillis(Math.min(
-                LONGEST_CENSUS_MILLIS,
-                Math.max(FollowedDeployment.INTERVAL.toMillis(), servers * CENSUS_MILLIS_PER_SERVER)));
-        deployments.values().forEach(examiner -> examiner.duty(servers, now));
-        copies.forEach(copy -> copy.duty(askers, clock));
-        backups.forEach(backup -> backup.duty(askers, now));
-        beginToAwaitWrites();
+                .forEach(each -> each.update(each.observation.watcher().seen(), nowMillis));
+        int serverCount = serverCount();
+        sampleInterval = Duration.ofMillis(Math.min(
+                MAX_SAMPLE_INTERVAL_MILLIS,
+                Math.max(DeploymentMonitor.INTERVAL.toMillis(), serverCount * SAMPLE_MILLIS_PER_SERVER)));
+        deployments.values().forEach(doctor -> doctor.poll(serverCount, nowMillis));
+        copies.forEach(copy -> copy.poll(ioExecutor, clock));
+        backups.forEach(backup -> backup.poll(ioExecutor, nowMillis));
+        startPollingFirstWrites();
         publish();
     }
 
-    private void changed(FollowedDeployment followed, Examiner examiner, Topology topology, long at) {
-        followed.look(topology, at);
-        examiner.duty(servers(), at);
-        beginToAwaitWrites();
+    private void onTopologyChanged(
+            DeploymentMonitor monitor, DoctorScheduler doctor, Topology topology, long atMillis) {
+        monitor.update(topology, atMillis);
+        doctor.poll(serverCount(), atMillis);
+        startPollingFirstWrites();
         publishSoon();
     }
 
-    private int servers() {
+    private int serverCount() {
         return deployments.keySet().stream()
-                .mapToInt(FollowedDeployment::servers)
+                .mapToInt(DeploymentMonitor::serverCount)
                 .sum();
     }
 
-    private void beginToAwaitWrites() {
-        if (!awaitsWrites) {
-            awaitWrites();
+    private void startPollingFirstWrites() {
+        if (!pollingFirstWrites) {
+            pollFirstWrites();
         }
     }
 
-    private void awaitWrites() {
-        boolean waited = awaitsWrites;
-        awaitsWrites = false;
-        for (FollowedDeployment each : deployments.keySet()) {
-            awaitsWrites |= each.awaitWrites(clock.millis());
+    /** Polls newly promoted primaries rapidly until their first write, to measure when the outage ended. */
+    private void pollFirstWrites() {
+        boolean wasPolling = pollingFirstWrites;
+        pollingFirstWrites = false;
+        for (DeploymentMonitor each : deployments.keySet()) {
+            pollingFirstWrites |= each.pollForFirstWrites(clock.millis());
         }
-        if (awaitsWrites) {
-            later(this::awaitWrites);
-        } else if (waited) {
+        if (pollingFirstWrites) {
+            scheduleSoon(this::pollFirstWrites);
+        } else if (wasPolling) {
             publishSoon();
         }
     }
 
-    /** Many changes come together, as at the start. One state serves them all. */
+    /** Coalesces a burst of changes, as at startup, into one published state. */
     private void publishSoon() {
-        if (!willPublish) {
-            willPublish = true;
-            later(this::publish);
+        if (!publishScheduled) {
+            publishScheduled = true;
+            scheduleSoon(this::publish);
         }
     }
 
-    private void later(Runnable task) {
-        var unused = thread.schedule(guarded(task), WRITE_POLL_MILLIS, TimeUnit.MILLISECONDS);
+    private void scheduleSoon(Runnable task) {
+        var unused = loop.schedule(loggingFailures(task), WRITE_POLL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     private void publish() {
-        willPublish = false;
-        long now = clock.millis();
-        for (FollowedDeployment each : deployments.keySet()) {
-            each.takeEvents(thread.isShutdown())
-                    .forEach(event -> alarms.event(each.name, event, each.label(event.shard()), now));
+        publishScheduled = false;
+        long nowMillis = clock.millis();
+        for (DeploymentMonitor each : deployments.keySet()) {
+            each.takeEvents(loop.isShutdown())
+                    .forEach(event -> alarms.onEvent(each.name, event, each.label(event.shard()), nowMillis));
         }
         List<DeploymentState> states = new ArrayList<>();
-        deployments.forEach((each, examiner) -> states.add(each.state(
-                raiseAlarms(each.name, each.issues(examiner, now), each.news(), () -> each.stored(examiner), now),
-                examiner)));
-        board.show(state(
+        deployments.forEach((each, doctor) -> states.add(each.state(
+                raiseAlarms(
+                        each.name,
+                        each.issues(doctor, nowMillis),
+                        each.changeToken(),
+                        () -> each.stored(doctor),
+                        nowMillis),
+                doctor)));
+        endpoints.publish(buildState(
                 states,
                 copies.stream()
-                        .map(FollowedCopy::view)
-                        .map(view -> view.with(raiseAlarms(view.name(), view.findings(), now)))
+                        .map(CopyMonitor::view)
+                        .map(view -> view.with(raiseAlarms(view.name(), view.findings(), nowMillis)))
                         .toList(),
                 backups.stream()
-                        .map(backup -> backup.view(raiseAlarms(backup.name, backup.issues(), now)))
+                        .map(backup -> backup.view(raiseAlarms(backup.name, backup.issues(), nowMillis)))
                         .toList(),
-                now));
+                nowMillis));
     }
 
-    /** For what has findings, but no history. */
-    private Verdict raiseAlarms(String name, List<Issue> issues, long now) {
-        return raiseAlarms(name, issues, 0, () -> Stored.of(History.Saved.EMPTY, issues, List.of()), now);
+    /** For copies and backups, which have no history. */
+    private Verdict raiseAlarms(String name, List<Issue> issues, long nowMillis) {
+        return raiseAlarms(name, issues, 0, () -> Stored.of(History.Saved.EMPTY, issues, List.of()), nowMillis);
     }
 
-    /** Raises the alarms for the issues that count, and has all saved. */
-    private Verdict raiseAlarms(String name, List<Issue> issues, Object news, Supplier<Stored> content, long now) {
-        Verdict verdict = Verdict.of(name, issues, acceptances, now);
-        List<Issue> before = Objects.requireNonNull(alarmed.put(name, verdict.findings()));
+    /** Raises alarms for the issues that the user has not accepted, and saves the state if that is due. */
+    private Verdict raiseAlarms(
+            String name, List<Issue> issues, Object changeToken, Supplier<Stored> content, long nowMillis) {
+        Verdict verdict = Verdict.of(name, issues, acceptances, nowMillis);
+        List<Issue> before = Objects.requireNonNull(alarmedByName.put(name, verdict.findings()));
         List<Issue> accepted =
                 verdict.accepted().stream().map(WatchState.Accepted::finding).toList();
-        alarms.findings(name, before, verdict.findings(), accepted, now);
+        alarms.updateFindings(name, before, verdict.findings(), accepted, nowMillis);
         List<List<String>> identities = issues.stream().map(Issue::identity).toList();
-        saver.offer(
+        saver.saveIfDue(
                 name,
-                List.of(news, identities, verdict.accepted().size()),
+                List.of(changeToken, identities, verdict.accepted().size()),
                 () -> content.get().with(verdict),
-                now);
+                nowMillis);
         return verdict;
     }
 
-    private WatchState state(List<DeploymentState> states, List<CopyView> views, List<BackupView> folders, long now) {
+    private WatchState buildState(
+            List<DeploymentState> states, List<CopyView> copyViews, List<BackupView> backupViews, long nowMillis) {
         int worst = Stream.of(
                         states.stream().map(DeploymentState::findings),
-                        views.stream().map(CopyView::findings),
-                        folders.stream().map(BackupView::findings))
+                        copyViews.stream().map(CopyView::findings),
+                        backupViews.stream().map(BackupView::findings))
                 .flatMap(each -> each)
-                .mapToInt(Issue::worst)
+                .mapToInt(Issue::worstRank)
                 .max()
                 .orElse(0);
         String version = Objects.requireNonNullElse(Watch.class.getPackage().getImplementationVersion(), "");
-        boolean examined = states.size() + views.size() + folders.size() > 0
+        boolean examined = states.size() + copyViews.size() + backupViews.size() > 0
                 && states.stream().allMatch(DeploymentState::examined)
-                && views.stream().allMatch(CopyView::examined)
-                && folders.stream().allMatch(BackupView::examined);
+                && copyViews.stream().allMatch(CopyView::examined)
+                && backupViews.stream().allMatch(BackupView::examined);
         AlarmView sent = alarms.view();
         return new WatchState(
                 1,
                 version,
-                Instant.ofEpochMilli(now),
+                Instant.ofEpochMilli(nowMillis),
                 Issue.health(worst),
                 examined,
                 worstFirst(states, DeploymentState::findings),
-                worstFirst(views, CopyView::findings),
-                worstFirst(folders, BackupView::findings),
+                worstFirst(copyViews, CopyView::findings),
+                worstFirst(backupViews, BackupView::findings),
                 sent.alarms(),
                 sent.receivers());
     }
 
     private static <T> List<T> worstFirst(List<T> all, Function<T, List<Issue>> findings) {
-        Comparator<List<Issue>> worse = Comparator.comparingInt(Issue::worst)
+        Comparator<List<Issue>> worse = Comparator.comparingInt(Issue::worstRank)
                 .thenComparing(issues -> issues.stream().anyMatch(Issue::isLoss));
         return all.stream()
                 .sorted(Comparator.comparing(findings, worse.reversed()))
                 .toList();
     }
 
-    private static Runnable guarded(Runnable task) {
+    private static Runnable loggingFailures(Runnable task) {
         return () -> {
             try {
                 task.run();
@@ -326,10 +351,10 @@ public final class Watch implements AutoCloseable {
     @Override
     public void close() {
         server.close();
-        thread.shutdownNow();
-        Threads.awaitEnd(thread, SECONDS_TO_END);
-        askers.shutdownNow();
-        Threads.awaitEnd(askers, SECONDS_TO_END);
+        loop.shutdownNow();
+        Threads.awaitTermination(loop, SHUTDOWN_TIMEOUT_SECONDS);
+        ioExecutor.shutdownNow();
+        Threads.awaitTermination(ioExecutor, SHUTDOWN_TIMEOUT_SECONDS);
         publish();
         saver.close();
         observatory.close();

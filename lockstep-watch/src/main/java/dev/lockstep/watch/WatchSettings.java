@@ -4,10 +4,10 @@ import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.watch.internal.alarm.AlarmAddress;
 import dev.lockstep.watch.internal.alarm.AlarmReceiver;
+import dev.lockstep.watch.internal.alarm.WebhookReceiver;
 import dev.lockstep.watch.internal.io.Http;
-import dev.lockstep.watch.internal.monitor.FollowedBackup.Backup;
+import dev.lockstep.watch.internal.monitor.BackupMonitor.Backup;
 import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -20,15 +20,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The deployments, copies and backups that a {@link Watch} follows, and where it sends alarms. A method throws an
- * {@link IllegalArgumentException} if the caller passes a wrong value.
+ * The Redis deployments, copies (running {@code lockstep sync} jobs) and backups that a {@link Watch} monitors, and where it sends alarms.
+ * Methods throw {@link IllegalArgumentException} for an invalid value.
  */
 public final class WatchSettings {
 
-    private static final int LONGEST_NAME = 200;
+    private static final int MAX_NAME_LENGTH = 200;
 
     final Access access;
-    final Path history;
+    final Path historyFolder;
     final Map<String, Deployment> deployments = new LinkedHashMap<>();
     final Map<String, List<URI>> copies = new LinkedHashMap<>();
     final Map<String, Backup> backups = new LinkedHashMap<>();
@@ -39,28 +39,31 @@ public final class WatchSettings {
     Duration copyLag = Duration.ofSeconds(10);
 
     /**
-     * Settings that follow nothing yet.
+     * Creates settings that monitor nothing yet.
      *
-     * @param access its token also goes to the copies
-     * @param history the folder for the history
+     * @param access the listen address and token; the token is also sent to the copies
+     * @param historyFolder where the monitoring history is stored
      */
-    public WatchSettings(Access access, Path history) {
+    public WatchSettings(Access access, Path historyFolder) {
         this.access = access;
-        this.history = history;
+        this.historyFolder = historyFolder;
     }
 
-    /** Follows a deployment. Without a name it has that of its Sentinel group, or else its first address. */
+    /** Monitors a deployment. The name defaults to its Sentinel master name, or else its first address. */
     public WatchSettings deployment(@Nullable String name, Deployment deployment) {
-        deployments.put(free(name == null ? Acceptance.nameOf(deployment) : name), deployment);
+        deployments.put(validateNewName(name == null ? Acceptance.nameOf(deployment) : name), deployment);
         return this;
     }
 
-    /** Follows the copy whose {@link CopyServer} has this URL. Without a name it has its host and port. The members of a copy share a name. */
+    /**
+     * Monitors the copy whose {@link CopyServer} has this URL. The name defaults to its host and port. Add all processes of one copy under
+     * the same name.
+     */
     public WatchSettings copy(@Nullable String name, String url) {
-        URI uri = Http.address(url, "The address of a copy");
+        URI uri = Http.parseUrl(url, "The address of a copy");
         List<URI> members = name == null ? null : copies.get(name);
         if (members == null) {
-            copies.put(free(name == null ? uri.getRawAuthority() : name), new ArrayList<>(List.of(uri)));
+            copies.put(validateNewName(name == null ? uri.getRawAuthority() : name), new ArrayList<>(List.of(uri)));
         } else if (members.contains(uri)) {
             throw new IllegalArgumentException(
                     "The copy " + name + " has an address twice. Expected one for each member");
@@ -71,12 +74,12 @@ public final class WatchSettings {
     }
 
     /**
-     * Follows a backup. Without a name it has the path of its folder.
+     * Monitors a backup. The name defaults to the folder's path.
      *
-     * @param reader looks at the folder, every few seconds and on another thread
+     * @param reader inspects the folder; called every few seconds, on another thread
      */
     public WatchSettings backup(@Nullable String name, Path folder, Supplier<BackupReport> reader) {
-        backups.put(free(name == null ? folder.toString() : name), new Backup(folder, reader));
+        backups.put(validateNewName(name == null ? folder.toString() : name), new Backup(folder, reader));
         return this;
     }
 
@@ -86,10 +89,10 @@ public final class WatchSettings {
                 .toList();
     }
 
-    private String free(String name) {
-        if (name.isBlank() || name.length() > LONGEST_NAME || name.chars().anyMatch(Character::isISOControl)) {
+    private String validateNewName(String name) {
+        if (name.isBlank() || name.length() > MAX_NAME_LENGTH || name.chars().anyMatch(Character::isISOControl)) {
             throw new IllegalArgumentException("A name has " + name.length() + " characters. Expected 1 to "
-                    + LONGEST_NAME + " on one line, such as shop=redis://host:6379");
+                    + MAX_NAME_LENGTH + " on one line, such as shop=redis://host:6379");
         }
         if (names().contains(name)) {
             throw new IllegalArgumentException("Two deployments, copies or backups are named " + name
@@ -98,19 +101,19 @@ public final class WatchSettings {
         return name;
     }
 
-    /** From which lag on a copy counts as behind. */
+    /** The lag above which a copy is reported as behind. */
     public WatchSettings copyLag(Duration lag) {
         copyLag = lag;
         return this;
     }
 
-    /** From which lag on a replica counts as lagging. */
+    /** The lag at which a replica is reported as lagging. */
     public WatchSettings replicaLag(Duration lag) {
         replicaLag = lag;
         return this;
     }
 
-    /** Shows these findings as accepted, and raises no alarm for them. Name the deployment, the copy or the backup first. */
+    /** Shows the matching findings as accepted, and raises no alarm for them. Add the deployment, copy or backup first. */
     public WatchSettings accept(Acceptance acceptance) {
         acceptance.requireAmong(names());
         acceptances.add(acceptance);
@@ -125,7 +128,7 @@ public final class WatchSettings {
 
     /** Posts each alarm to this URL. */
     public WatchSettings alarmUrl(String url) {
-        receivers.add(AlarmAddress.plain(url));
+        receivers.add(WebhookReceiver.plain(url));
         return this;
     }
 
@@ -136,13 +139,13 @@ public final class WatchSettings {
      * @param environment has the variables that it names, and those of a proxy
      */
     public WatchSettings alarm(String receiver, Map<String, String> environment) {
-        receivers.add(AlarmAddress.parse(receiver, environment));
+        receivers.add(WebhookReceiver.parse(receiver, environment));
         return this;
     }
 
     /** The least severity of a finding that raises an alarm. */
-    public WatchSettings alarmOn(Severity least) {
-        alarmOn = least;
+    public WatchSettings alarmOn(Severity minSeverity) {
+        alarmOn = minSeverity;
         return this;
     }
 }

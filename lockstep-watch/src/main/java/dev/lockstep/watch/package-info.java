@@ -1,8 +1,9 @@
 /**
- * Follows deployments and copies, and serves what it sees: a page, metrics for Prometheus, JSON, and alarms.
+ * Monitors Redis deployments and copies (running {@code lockstep sync} jobs), and provides a web page, Prometheus metrics, JSON and alarms.
  *
- * <p>Starting points: {@link dev.lockstep.watch.Watch}, which is {@code lockstep watch}; {@link dev.lockstep.watch.CopyServer}, by which
- * {@code lockstep sync} reports. Promise: nothing here changes a server, and no name that a server or a user gave becomes markup.
+ * <p>Start with {@link dev.lockstep.watch.Watch}, which implements {@code lockstep watch}, and {@link dev.lockstep.watch.CopyServer},
+ * through which {@code lockstep sync} reports. Nothing here changes a server, and no name from a server or a user is ever rendered as
+ * markup.
  */
 @NullMarked
 package dev.lockstep.watch;

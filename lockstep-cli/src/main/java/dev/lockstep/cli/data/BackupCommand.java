@@ -5,8 +5,8 @@ import dev.lockstep.cli.shared.ConfigOption;
 import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.Backup;
 import dev.lockstep.sync.BackupListener;
 import dev.lockstep.sync.BackupState;
@@ -24,7 +24,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code lockstep backup}: keeps a snapshot of each shard and every later write in a folder. */
+/**
+ * {@code lockstep backup}: stores a snapshot of each shard and every later write in a folder. A "moment" is a restore point; an exact one
+ * is consistent across all shards.
+ */
 @Command(
         name = "backup",
         description = {
@@ -44,16 +47,16 @@ import picocli.CommandLine.Option;
             "  ${ROOT-COMMAND-NAME} backup --from redis-cluster://10.0.0.1:7000 --dir /var/backups/redis"
         })
 public final class BackupCommand implements Callable<Integer> {
-    private static final String WHAT_A_BACKUP_LACKS =
+    private static final String LIMITATIONS_NOTICE =
             "A backup has keys and functions, but no ACL users and no settings.";
-    private static final List<String> NOT_FOR_A_MOMENT =
+    private static final List<String> INCOMPATIBLE_WITH_MOMENT =
             List.of("--every", "--keep", "--moment-every", "--pack", "--after", "--upload-lag", "--once");
 
     @Option(
             names = "--from",
             paramLabel = "URI",
             description = "The deployment, best in quotes. Only --release needs none.",
-            converter = DeploymentConverter.OfSource.class,
+            converter = DeploymentConverter.ForSource.class,
             order = 1)
     private @Nullable Deployment from;
 
@@ -71,7 +74,7 @@ public final class BackupCommand implements Callable<Integer> {
             paramLabel = "TIME",
             description = "How often each shard gets a new snapshot. Default: 24h.",
             order = 3)
-    private Duration every = Duration.ofHours(24);
+    private Duration snapshotInterval = Duration.ofHours(24);
 
     @Option(
             names = "--keep",
@@ -79,21 +82,21 @@ public final class BackupCommand implements Callable<Integer> {
             description =
                     "How long moments are kept, such as 30d. The two latest runs always stay. Default: as before in this folder; 7d in a new one.",
             order = 4)
-    private Duration keep = Duration.ofDays(7);
+    private Duration retention = Duration.ofDays(7);
 
     @Option(
             names = "--release",
             paramLabel = "NAME",
             description = "Only let the pinned moment before a loss of keys expire, and end.",
             order = 6)
-    private @Nullable String release;
+    private @Nullable String momentToRelease;
 
     @Option(
             names = "--moment-every",
             paramLabel = "TIME",
             description = "How often to pause the source's writes briefly for an exact moment. Default: never.",
             order = 5)
-    private @Nullable Duration momentEvery;
+    private @Nullable Duration momentInterval;
 
     @Option(
             names = "--moment",
@@ -114,7 +117,7 @@ public final class BackupCommand implements Callable<Integer> {
             description =
                     "Run this program in the folder for each closed file, with the file's path as its one argument.",
             order = 9)
-    private @Nullable Path after;
+    private @Nullable Path hookProgram;
 
     @Option(
             names = "--upload-lag",
@@ -147,7 +150,7 @@ public final class BackupCommand implements Callable<Integer> {
     @Mixin
     private final CommonOptions common = CommonOptions.withJson(13, "Print one JSON object at the end.");
 
-    /** What the command prints when it ends. docs/json.md explains the fields. */
+    /** The final output: the times of the oldest and latest restore points (null if there is none), and the folder's size. */
     record Facts(
             int schemaVersion,
             String deployment,
@@ -158,13 +161,13 @@ public final class BackupCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output(log);
-        if (release != null) {
-            Backup.release(folder, release);
-            output.event(Level.INFO, "The moment '" + release + "' now expires as any other");
+        if (momentToRelease != null) {
+            Backup.release(folder, momentToRelease);
+            output.event(Level.INFO, "The moment '" + momentToRelease + "' now expires as any other");
             printState(output);
             return ExitCode.OK.code();
         }
-        Backup backup = common.checked(() -> plan(output));
+        Backup backup = common.validate(() -> configureBackup(output));
         return StopSignal.run(
                 once || moment != null ? ExitCode.INTERRUPTED : ExitCode.OK,
                 () -> {
@@ -175,16 +178,17 @@ public final class BackupCommand implements Callable<Integer> {
                 () -> printState(output));
     }
 
-    private Backup plan(Output output) {
-        common.refuse(moment == null ? List.of() : NOT_FOR_A_MOMENT, "--moment; give it to the backup that runs");
+    private Backup configureBackup(Output output) {
+        common.rejectOptions(
+                moment == null ? List.of() : INCOMPATIBLE_WITH_MOMENT, "--moment; give it to the backup that runs");
         if (from == null) {
-            throw common.misuse("Missing required option: '--from=URI'");
+            throw common.usageError("Missing required option: '--from=URI'");
         }
         if (uploadLag.toMinutes() < 1) {
-            throw common.misuse("--upload-lag is " + uploadLag.toSeconds() + " s; expected 1m or more");
+            throw common.usageError("--upload-lag is " + uploadLag.toSeconds() + " s; expected 1m or more");
         }
-        Backup backup = withKeep(Backup.of(from, folder), output)
-                .every(every)
+        Backup backup = withRetention(Backup.of(from, folder), output)
+                .every(snapshotInterval)
                 .uploadLag(uploadLag)
                 .pack(pack)
                 .ignoreSourceMemory(ignoreSourceMemory)
@@ -203,23 +207,23 @@ public final class BackupCommand implements Callable<Integer> {
         for (NodePsync each : psyncCommandAt) {
             backup = backup.psyncCommand(each.node(), each.name());
         }
-        if (after != null && !(Files.isRegularFile(after) && Files.isExecutable(after))) {
-            throw common.misuse("--after is not the path of a program that this user may run."
+        if (hookProgram != null && !(Files.isRegularFile(hookProgram) && Files.isExecutable(hookProgram))) {
+            throw common.usageError("--after is not the path of a program that this user may run."
                     + " For a command with arguments, write a script");
         }
-        backup = after == null
+        backup = hookProgram == null
                 ? backup
-                : backup.after(List.of(after.toAbsolutePath().toString()));
-        return momentEvery == null ? backup : backup.momentEvery(momentEvery);
+                : backup.after(List.of(hookProgram.toAbsolutePath().toString()));
+        return momentInterval == null ? backup : backup.momentEvery(momentInterval);
     }
 
-    private Backup withKeep(Backup backup, Output output) {
+    private Backup withRetention(Backup backup, Output output) {
         if (!common.isGiven("--keep")) {
             return backup;
         }
-        String number = common.typed("--keep");
-        if (!number.matches("[\\d.]+") || keep.toHours() >= 1) {
-            return backup.keep(keep);
+        String number = common.rawValue("--keep");
+        if (!number.matches("[\\d.]+") || retention.toHours() >= 1) {
+            return backup.keep(retention);
         }
         output.event(
                 Level.WARN,
@@ -233,7 +237,7 @@ public final class BackupCommand implements Callable<Integer> {
             try {
                 backup.moment(moment);
             } catch (IllegalArgumentException e) {
-                throw common.misuse(String.valueOf(e.getMessage()));
+                throw common.usageError(String.valueOf(e.getMessage()));
             }
             output.event(Level.INFO, "The backup has the exact moment '" + moment + "'");
         } else if (once) {
@@ -260,10 +264,10 @@ public final class BackupCommand implements Callable<Integer> {
     }
 
     private void print(Facts facts, Output output) {
-        output.line(folder + " (" + TypedSize.text(facts.bytes) + ") has "
+        output.line(folder + " (" + SizeConverter.format(facts.bytes) + ") has "
                 + (facts.latest == null
                         ? "no sound moment."
                         : "moments from " + facts.oldest + " to " + facts.latest + "."));
-        output.line(WHAT_A_BACKUP_LACKS);
+        output.line(LIMITATIONS_NOTICE);
     }
 }

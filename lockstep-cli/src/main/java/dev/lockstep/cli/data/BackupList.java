@@ -1,9 +1,9 @@
 package dev.lockstep.cli.data;
 
+import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
-import dev.lockstep.cli.shared.TypedDuration;
-import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.LossCandidate;
@@ -13,7 +13,12 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** The result of {@code restore --list}, as text and as JSON. docs/json.md explains the fields. */
+/**
+ * The result of {@code restore --list}, as text and as JSON (see docs/json.md). A "moment" is a restore point.
+ *
+ * @param keepSeconds the backup's retention; null if unknown
+ * @param moments the named restore points that are consistent across shards
+ */
 record BackupList(
         int schemaVersion,
         String deployment,
@@ -24,6 +29,7 @@ record BackupList(
         List<Incident> incidents,
         List<String> damage) {
 
+    /** A time range that can be restored, with the key counts at its ends; null if unknown. */
     record Period(
             Instant from,
             Instant to,
@@ -31,6 +37,7 @@ record BackupList(
             @Nullable Long lastKeys,
             long bytes) {}
 
+    /** A loss of keys that the backup detected at the source, with one candidate restore point before it. A pinned one does not expire. */
     record Incident(
             Instant time,
             String what,
@@ -47,24 +54,24 @@ record BackupList(
                 state.deployment(),
                 listing.keep().map(Duration::toSeconds).orElse(null),
                 listing.periods().stream()
-                        .map(one -> new Period(
-                                one.from(),
-                                one.to(),
-                                nullIfUnknown(one.firstKeys()),
-                                nullIfUnknown(one.lastKeys()),
-                                one.bytes()))
+                        .map(item -> new Period(
+                                item.from(),
+                                item.to(),
+                                nullIfUnknown(item.firstKeys()),
+                                nullIfUnknown(item.lastKeys()),
+                                item.bytes()))
                         .toList(),
                 state.gaps(),
                 state.moments(),
                 listing.incidents().stream()
-                        .map(one -> new Incident(
-                                one.time(),
-                                one.what(),
-                                one.moment(),
-                                nullIfUnknown(one.keys()),
-                                one.pinned(),
-                                one.momentTime(),
-                                one.candidate()))
+                        .map(item -> new Incident(
+                                item.time(),
+                                item.what(),
+                                item.moment(),
+                                nullIfUnknown(item.keys()),
+                                item.pinned(),
+                                item.momentTime(),
+                                item.candidate()))
                         .toList(),
                 state.damage());
     }
@@ -73,7 +80,7 @@ record BackupList(
         return keys < 0 ? null : keys;
     }
 
-    private static String text(@Nullable Long keys) {
+    private static String formatKeyCount(@Nullable Long keys) {
         return keys == null ? "?" : String.format(Locale.ROOT, "%,d", keys);
     }
 
@@ -81,11 +88,11 @@ record BackupList(
         output.line("Backup of " + deployment
                 + (keepSeconds == null
                         ? ""
-                        : ", made with --keep " + TypedDuration.text(Duration.ofSeconds(keepSeconds)))
+                        : ", made with --keep " + DurationConverter.format(Duration.ofSeconds(keepSeconds)))
                 + ". This list compares no checksums; verify does.");
         Table table = new Table("FROM", "TO", ">KEYS FROM", ">KEYS TO", ">SIZE", "THEN");
         for (Period period : periods) {
-            String then = gaps.stream()
+            String gapNote = gaps.stream()
                     .filter(gap -> gap.from().equals(period.to))
                     .map(gap -> "a gap, because " + gap.why())
                     .findFirst()
@@ -93,10 +100,10 @@ record BackupList(
             table.row(
                     period.from.toString(),
                     period.to.toString(),
-                    text(period.firstKeys),
-                    text(period.lastKeys),
-                    TypedSize.text(period.bytes),
-                    then);
+                    formatKeyCount(period.firstKeys),
+                    formatKeyCount(period.lastKeys),
+                    SizeConverter.format(period.bytes),
+                    gapNote);
         }
         if (periods.isEmpty()) {
             output.line("It has no sound moment by the clock.");
@@ -105,20 +112,20 @@ record BackupList(
         }
         moments.forEach(moment -> output.line("Exact moment: " + moment.name() + ", " + moment.time()));
         String lastHeading = "";
-        for (Incident one : incidents) {
-            String heading = one.what + ", seen at " + one.time + ".";
+        for (Incident item : incidents) {
+            String heading = item.what + ", seen at " + item.time + ".";
             if (!heading.equals(lastHeading)) {
                 output.line(heading);
             }
             lastHeading = heading;
-            String label = switch (one.candidate) {
+            String label = switch (item.candidate) {
                 case LAST -> "Before that";
                 case EARLIEST -> "Earliest candidate";
                 case LATEST -> "Latest candidate";
                 case PEAK -> "Last peak before that (a later moment may be better)";
             };
-            output.line("  " + label + ": " + one.moment + ", with " + text(one.keys) + " keys, at " + one.momentTime
-                    + (one.pinned ? ". It is pinned until backup --release" : ""));
+            output.line("  " + label + ": " + item.moment + ", with " + formatKeyCount(item.keys) + " keys, at "
+                    + item.momentTime + (item.pinned ? ". It is pinned until backup --release" : ""));
         }
         damage.forEach(place -> output.line("Damage: " + place));
     }

@@ -16,7 +16,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code lockstep cut-over}: tells a running {@code sync} to end its copy, so that the application can switch. */
+/**
+ * {@code lockstep cut-over}: requests, through the target deployment, that a running {@code sync} verify and end its copy, so that the
+ * application can switch.
+ */
 @Command(
         name = "cut-over",
         description = {
@@ -49,7 +52,7 @@ public final class CutOverCommand implements Callable<Integer> {
             paramLabel = "URI",
             required = true,
             description = "The target of the running sync.",
-            converter = DeploymentConverter.OfTarget.class,
+            converter = DeploymentConverter.ForTarget.class,
             order = 1)
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment to;
@@ -67,7 +70,7 @@ public final class CutOverCommand implements Callable<Integer> {
             description =
                     "How much longer a paused source accepts no writes after the cut-over, at least 10s. Default: 60s.",
             order = 3)
-    private Duration hold = Duration.ofMinutes(1);
+    private Duration extraPause = Duration.ofMinutes(1);
 
     @Option(
             names = "--no-pause",
@@ -82,7 +85,7 @@ public final class CutOverCommand implements Callable<Integer> {
                     "Without a pause: how long the source must at least be without a write before the writers count as"
                             + " stopped. Default: 1.5s, or longer if the writes had long gaps.",
             order = 4)
-    private Duration quiet = Duration.ZERO;
+    private Duration quietPeriod = Duration.ZERO;
 
     @Option(
             names = "--compare-paused",
@@ -95,13 +98,13 @@ public final class CutOverCommand implements Callable<Integer> {
     private final CommonOptions common = CommonOptions.withJson(
             30, "Print one JSON object when the writers must stop, and one with the result. Progress goes to stderr.");
 
-    /** Tells a script what it has to do. */
-    record Request(int schemaVersion, boolean stopTheWriters) {}
+    /** The JSON message that tells a script to stop the application's writers. */
+    record StopWritersNotice(int schemaVersion, boolean stopTheWriters) {}
 
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        CutOverOrder order = common.checked(this::order).listener(new CutOverListener() {
+        CutOverOrder request = common.validate(this::buildRequest).listener(new CutOverListener() {
             @Override
             public void step(String line) {
                 output.progress(line);
@@ -109,19 +112,19 @@ public final class CutOverCommand implements Callable<Integer> {
 
             @Override
             public void stopTheWriters() {
-                output.result(new Request(1, true), stdout -> stdout.line(STOP_THE_WRITERS));
+                output.result(new StopWritersNotice(1, true), stdout -> stdout.line(STOP_THE_WRITERS));
             }
         });
         return StopSignal.run(ExitCode.INTERRUPTED, () -> {
-            OrderedCutOver result = order.give();
+            OrderedCutOver result = request.give();
             CutOverFacts facts = CutOverFacts.of(to, false, result);
-            output.result(facts, stdout -> facts.print(stdout, goesOn(facts)));
+            output.result(facts, stdout -> facts.print(stdout, adviceAfterFailure(facts)));
             return facts.exitCode();
         });
     }
 
-    /** No later order can succeed while the two sides differ. */
-    private String goesOn(CutOverFacts facts) {
+    /** Says how to continue. No later cut-over can succeed while the two sides differ. */
+    private String adviceAfterFailure(CutOverFacts facts) {
         return "sync keeps running"
                 + (facts.exitCode() == ExitCode.FINDINGS
                         ? ". Stop whatever else writes to the target. Then make sync copy everything again, with DEL 'lockstep:ck:"
@@ -129,9 +132,12 @@ public final class CutOverCommand implements Callable<Integer> {
                         : "");
     }
 
-    private CutOverOrder order() {
-        CutOverOrder order =
-                CutOverOrder.to(to).hold(hold).pause(!noPause).quiet(quiet).comparePaused(comparePaused);
-        return copyName == null ? order : order.copyName(copyName);
+    private CutOverOrder buildRequest() {
+        CutOverOrder request = CutOverOrder.to(to)
+                .hold(extraPause)
+                .pause(!noPause)
+                .quiet(quietPeriod)
+                .comparePaused(comparePaused);
+        return copyName == null ? request : request.copyName(copyName);
     }
 }

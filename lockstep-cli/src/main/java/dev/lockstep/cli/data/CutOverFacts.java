@@ -9,12 +9,12 @@ import java.time.Duration;
 import java.util.Locale;
 
 /**
- * The result of a cut-over, as text and as JSON.
+ * The result of a cut-over (the last step of a migration: pause the source, compare, end the copy), as text and as JSON.
  *
  * @param cutOver whether the application may switch to the target
  * @param pausedMillis how long writes to the source have been paused
  * @param heldMillis how much longer they stay paused
- * @param verification what the comparison found
+ * @param verification the result of the comparison
  */
 record CutOverFacts(
         int schemaVersion,
@@ -44,8 +44,8 @@ record CutOverFacts(
                 : verification.verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
     }
 
-    /** @param howItGoesOn says how the copy goes on if there is no cut-over */
-    void print(Output output, String howItGoesOn) {
+    /** @param adviceAfterFailure says how the copy goes on if there is no cut-over */
+    void print(Output output, String adviceAfterFailure) {
         verification.print(output);
         output.line("");
         if (cutOver) {
@@ -53,16 +53,16 @@ record CutOverFacts(
             output.line(
                     heldMillis == 0
                             ? "The source is not paused. What a client writes there from now on does not reach the target."
-                            : "The source has taken no writes for " + time(pausedMillis)
-                                    + ", and takes none for another " + time(heldMillis)
+                            : "The source has taken no writes for " + formatMillis(pausedMillis)
+                                    + ", and takes none for another " + formatMillis(heldMillis)
                                     + ". After that it accepts writes again.");
         } else {
-            output.line("No cut-over: the source takes writes again (it took none for " + time(pausedMillis)
-                    + "). The copy is unchanged, and " + howItGoesOn + ".");
+            output.line("No cut-over: the source takes writes again (it took none for " + formatMillis(pausedMillis)
+                    + "). The copy is unchanged, and " + adviceAfterFailure + ".");
         }
     }
 
-    private static String time(long millis) {
+    private static String formatMillis(long millis) {
         return Duration.ofMillis(millis).toString().substring(2).toLowerCase(Locale.ROOT);
     }
 }

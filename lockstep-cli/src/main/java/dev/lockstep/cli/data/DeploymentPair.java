@@ -27,7 +27,7 @@ final class DeploymentPair {
             paramLabel = "URI",
             required = true,
             description = "The target, which should have the same data.",
-            converter = DeploymentConverter.OfTarget.class,
+            converter = DeploymentConverter.ForTarget.class,
             order = 2)
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment to;

@@ -1,8 +1,8 @@
 package dev.lockstep.cli.data;
 
+import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.TypedDuration;
-import dev.lockstep.cli.shared.TypedSize;
+import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
@@ -13,7 +13,13 @@ import java.util.Locale;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** The result of {@code verify FOLDER}, as text and as JSON. docs/json.md explains the fields. */
+/**
+ * The result of {@code verify FOLDER}, which checks a backup or a server's files, as text and as JSON (see docs/json.md). A "moment" is a
+ * restore point.
+ *
+ * @param deep the comparison of the restored data with the live deployment; null without {@code --deep}
+ * @param maxAge null without {@code --max-age}
+ */
 record FolderFacts(
         int schemaVersion,
         String verdict,
@@ -27,35 +33,41 @@ record FolderFacts(
         List<String> damage,
         List<String> warnings,
         @Nullable VerifyFacts deep,
-        @Nullable Age maxAge) {
+        @Nullable AgeCheck maxAge) {
 
-    /** The answer to {@code --max-age}. */
-    record Age(boolean ok, @Nullable String restores, String why) {
+    /**
+     * The result of {@code --max-age}.
+     *
+     * @param restores the time of the latest restore point; null if it cannot be restored
+     */
+    record AgeCheck(boolean ok, @Nullable String restores, String why) {
 
-        static Age of(Optional<Instant> restores, Optional<String> staleReason, Duration maxAge, Instant now) {
-            if (restores.isEmpty()) {
-                return new Age(false, null, "the latest moment cannot be restored");
+        static AgeCheck of(
+                Optional<Instant> latestRestorable, Optional<String> staleReason, Duration maxAge, Instant now) {
+            if (latestRestorable.isEmpty()) {
+                return new AgeCheck(false, null, "the latest moment cannot be restored");
             }
-            Instant time = restores.get();
+            Instant time = latestRestorable.get();
             if (BackupReport.isInFuture(time, now)) {
-                return new Age(false, time.toString(), "the latest moment is in the future, so its age is not known");
+                return new AgeCheck(
+                        false, time.toString(), "the latest moment is in the future, so its age is not known");
             }
             boolean ok = !time.plus(maxAge).isBefore(now);
             if (ok && staleReason.isPresent()) {
-                return new Age(
+                return new AgeCheck(
                         false,
                         time.toString(),
                         "the latest moment can be restored, but is stale: " + staleReason.get());
             }
-            return new Age(
+            return new AgeCheck(
                     ok,
                     time.toString(),
                     "the latest moment can be restored, " + (ok ? "and is not" : "but is") + " older than "
-                            + TypedDuration.text(maxAge));
+                            + DurationConverter.format(maxAge));
         }
     }
 
-    static FolderFacts of(FileCheck check, @Nullable VerifyFacts deep, @Nullable Age maxAge) {
+    static FolderFacts of(FileCheck check, @Nullable VerifyFacts deep, @Nullable AgeCheck maxAge) {
         Optional<BackupState> backup = check.backup();
         return new FolderFacts(
                 1,
@@ -80,7 +92,7 @@ record FolderFacts(
                 verdict,
                 keys,
                 commands,
-                TypedSize.text(bytes)));
+                SizeConverter.format(bytes)));
         damage.forEach(place -> output.line("  damage: " + place));
         if (latest != null) {
             output.line("  moments: from " + oldest + " to " + latest);

@@ -13,7 +13,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** The file of {@code --kept-keys}: a line for each key, with collections before counters and strings. */
+/**
+ * Writes the {@code --kept-keys} report: one line for each key that a load skipped because the target already has it. Collections come
+ * before counters and strings.
+ */
 final class KeptKeysFile implements Closeable {
 
     private static final String HEADER = "type\tdatabase\tkey\n";
@@ -31,7 +34,7 @@ final class KeptKeysFile implements Closeable {
         this.path = path;
         try {
             if (Files.isRegularFile(path)) {
-                requireEarlierList();
+                requireEmptyOrPreviousReport();
             }
             collections = Files.newBufferedWriter(path);
             collections.write(HEADER);
@@ -42,11 +45,11 @@ final class KeptKeysFile implements Closeable {
                     StandardOpenOption.DELETE_ON_CLOSE);
             strings = Channels.newWriter(spill, StandardCharsets.UTF_8);
         } catch (IOException e) {
-            throw new IllegalArgumentException(cannotWrite(e), e);
+            throw new IllegalArgumentException(writeErrorMessage(e), e);
         }
     }
 
-    private void requireEarlierList() throws IOException {
+    private void requireEmptyOrPreviousReport() throws IOException {
         try (InputStream in = Files.newInputStream(path)) {
             String start = new String(in.readNBytes(HEADER.length()), StandardCharsets.UTF_8);
             if (!start.isEmpty() && !start.equals(HEADER)) {
@@ -56,7 +59,7 @@ final class KeptKeysFile implements Closeable {
         }
     }
 
-    private String cannotWrite(IOException e) {
+    private String writeErrorMessage(IOException e) {
         return "--kept-keys cannot write " + path + " (" + e.getClass().getSimpleName() + ": " + e.getMessage()
                 + "). Name a file in a writable folder that has room";
     }
@@ -66,7 +69,7 @@ final class KeptKeysFile implements Closeable {
             (key.isCollection() ? collections : strings)
                     .write(key.type() + "\t" + key.database() + "\t" + key.name() + "\n");
         } catch (IOException e) {
-            throw new SyncException(cannotWrite(e), e);
+            throw new SyncException(writeErrorMessage(e), e);
         }
     }
 
@@ -77,7 +80,7 @@ final class KeptKeysFile implements Closeable {
             strings.flush();
             Channels.newReader(spill.position(0), StandardCharsets.UTF_8).transferTo(collections);
         } catch (IOException e) {
-            throw new SyncException(cannotWrite(e), e);
+            throw new SyncException(writeErrorMessage(e), e);
         }
     }
 }

@@ -1,7 +1,7 @@
 package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.TypedSize;
+import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.KeptKey;
 import dev.lockstep.sync.LoadListener;
@@ -11,30 +11,37 @@ import java.time.Duration;
 import java.util.function.Consumer;
 import org.slf4j.event.Level;
 
-/** Prints the progress and the warnings of a load on stderr, and collects what its result lacks. */
+/**
+ * Prints the progress and warnings of a file load on stderr. Also counts the kept keys (skipped because the target has them), and records
+ * whether the target's memory could be checked.
+ */
 final class LoadProgress implements LoadListener {
     private final Output output;
-    private final long interval;
-    private long shownAt = System.nanoTime();
+    private final long intervalNanos;
+    private long printedAtNanos = System.nanoTime();
     private Consumer<KeptKey> onKept = key -> {};
     private long keptKeys;
     private boolean memoryUnknown;
 
     LoadProgress(Output output, Duration interval) {
         this.output = output;
-        this.interval = interval.toNanos();
+        this.intervalNanos = interval.toNanos();
     }
 
     @Override
-    public void progress(Phase phase, long bytes, long total) {
-        if (bytes > 0 && System.nanoTime() - shownAt >= interval) {
-            shownAt = System.nanoTime();
-            String done = switch (phase) {
+    public void progress(Phase phase, long bytes, long totalBytes) {
+        if (bytes > 0 && System.nanoTime() - printedAtNanos >= intervalNanos) {
+            printedAtNanos = System.nanoTime();
+            String verb = switch (phase) {
                 case READ -> "Read ";
                 case CHECK -> "Checked ";
                 case LOAD -> "Loaded ";
             };
-            output.event(Level.INFO, done + TypedSize.text(bytes) + (total == 0 ? "" : " of " + TypedSize.text(total)));
+            output.event(
+                    Level.INFO,
+                    verb
+                            + SizeConverter.format(bytes)
+                            + (totalBytes == 0 ? "" : " of " + SizeConverter.format(totalBytes)));
         }
     }
 

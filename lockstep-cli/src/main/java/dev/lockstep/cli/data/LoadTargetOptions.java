@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options that {@code restore} shares with a load of files, and the run of such a load. */
+/** The options shared by {@code restore} and {@code sync --from file:PATH}. Runs a load with them. */
 final class LoadTargetOptions {
 
     @Option(
@@ -29,17 +29,22 @@ final class LoadTargetOptions {
             description =
                     "With --existing keep: list each key that is not loaded because the target has it, with its type.",
             order = 13)
-    private @Nullable Path keptKeys;
+    private @Nullable Path keptKeysFile;
 
     LoadFacts run(
-            Load load, Deployment target, boolean keeps, boolean dryRun, LoadProgress progress, CommonOptions common)
+            Load load,
+            Deployment target,
+            boolean keepExisting,
+            boolean dryRun,
+            LoadProgress progress,
+            CommonOptions common)
             throws InterruptedException {
-        Path path = keptKeys;
-        if (path != null && !keeps) {
-            throw common.misuse(
+        Path path = keptKeysFile;
+        if (path != null && !keepExisting) {
+            throw common.usageError(
                     "--kept-keys lists what --existing keep leaves alone. Add that option, or leave this one out");
         }
-        try (KeptKeysFile file = path == null ? null : common.checked(() -> new KeptKeysFile(path))) {
+        try (KeptKeysFile file = path == null ? null : common.validate(() -> new KeptKeysFile(path))) {
             if (file != null) {
                 progress.onKept(file::add);
             }

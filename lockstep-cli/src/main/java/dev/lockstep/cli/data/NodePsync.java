@@ -4,7 +4,7 @@ import dev.lockstep.topology.NodeAddress;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** The secret name of PSYNC at one node, typed as {@code HOST:PORT=NAME}. */
+/** The secret name to which one node has renamed the PSYNC command, given as {@code HOST:PORT=NAME}. */
 record NodePsync(NodeAddress node, String name) {
 
     @Override

@@ -7,7 +7,7 @@ import dev.lockstep.topology.ShellText;
 import java.util.List;
 
 /**
- * The result of the checks before a copy, as text and as JSON.
+ * The result of the checks of {@code sync --dry-run}, as text and as JSON.
  *
  * @param ready whether the copy can start
  */
@@ -16,7 +16,8 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
     /**
      * One finding.
      *
-     * @param weight OK, WARNING or FAILS
+     * @param weight the severity: OK, WARNING or FAILS
+     * @param seen what the check observed
      * @param advice empty if there is nothing to do
      * @param unchecked whether the check could not be made, or only in part
      */
@@ -31,7 +32,7 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
                 preflight.findings().stream()
                         .map(finding -> new FindingFacts(
                                 finding.weight().name(),
-                                FailureHandler.masked(finding.seen()),
+                                FailureHandler.maskPasswords(finding.seen()),
                                 finding.advice(),
                                 finding.unchecked()))
                         .toList());
@@ -45,16 +46,16 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
             output.line(weight
                     + ShellText.inert(finding.seen() + (finding.advice().isEmpty() ? "" : ". " + finding.advice())));
         }
-        long obstacles = findings.stream()
+        long failures = findings.stream()
                 .filter(finding -> finding.weight().equals("FAILS"))
                 .count();
         long unchecked = findings.stream().filter(FindingFacts::unchecked).count();
-        output.line(verdict(obstacles, unchecked) + " Nothing was changed.");
+        output.line(verdict(failures, unchecked) + " Nothing was changed.");
     }
 
-    static String verdict(long obstacles, long unchecked) {
-        if (obstacles > 0) {
-            return obstacles + (obstacles == 1 ? " thing stands" : " things stand") + " in the way.";
+    static String verdict(long failures, long unchecked) {
+        if (failures > 0) {
+            return failures + (failures == 1 ? " thing stands" : " things stand") + " in the way.";
         }
         return unchecked == 0
                 ? "Nothing stands in the way."

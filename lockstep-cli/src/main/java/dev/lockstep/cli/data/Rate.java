@@ -1,6 +1,6 @@
 package dev.lockstep.cli.data;
 
-import dev.lockstep.cli.shared.TypedSize;
+import dev.lockstep.cli.shared.SizeConverter;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
@@ -19,7 +19,7 @@ record Rate(long keys, long bytes) {
         public Rate convert(String text) {
             long number;
             try {
-                number = new TypedSize().convert(text);
+                number = new SizeConverter().convert(text);
             } catch (TypeConversionException e) {
                 throw new TypeConversionException(
                         "'" + text + "' is not a rate above zero; expected keys per second, such"

@@ -22,7 +22,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code lockstep restore}: brings one moment of a backup back. */
+/** {@code lockstep restore}: restores a backup to a point in time (a "moment"). */
 @Command(
         name = "restore",
         description = {
@@ -44,7 +44,7 @@ import picocli.CommandLine.Parameters;
             "  ${ROOT-COMMAND-NAME} restore backup --until 2026-12-22T14:30:00Z --to redis://new:6379"
         })
 public final class RestoreCommand implements Callable<Integer> {
-    private static final List<String> ONLY_FOR_A_TARGET = List.of(
+    private static final List<String> TARGET_ONLY_OPTIONS = List.of(
             "--include",
             "--exclude",
             "--databases",
@@ -81,15 +81,15 @@ public final class RestoreCommand implements Callable<Integer> {
             description =
                     "A time with its zone such as 2026-12-22T14:30:00Z, seconds since 1970, or the name of an exact moment."
                             + " Default: the latest moment.",
-            converter = Until.Converter.class,
+            converter = RestorePointArgument.Converter.class,
             order = 0)
-    private Until until = Until.LATEST;
+    private RestorePointArgument until = RestorePointArgument.LATEST;
 
     @Option(
             names = "--to",
             paramLabel = "URI",
             description = "The deployment that gets the data.",
-            converter = DeploymentConverter.OfTarget.class,
+            converter = DeploymentConverter.ForTarget.class,
             order = 1)
     private @Nullable Deployment to;
 
@@ -108,7 +108,7 @@ public final class RestoreCommand implements Callable<Integer> {
     private boolean list;
 
     @Mixin
-    private final KeyChoice keys = new KeyChoice();
+    private final KeySelectionOptions keys = new KeySelectionOptions();
 
     @Option(
             names = "--expiry",
@@ -137,7 +137,7 @@ public final class RestoreCommand implements Callable<Integer> {
     private Rate rate = Rate.NONE;
 
     @Option(names = "--lose", paramLabel = "WHAT", split = ",", description = "As for sync.", order = 12)
-    private String[] lose = {};
+    private String[] droppedFeatures = {};
 
     @Option(
             names = "--salvage",
@@ -166,11 +166,11 @@ public final class RestoreCommand implements Callable<Integer> {
         return StopSignal.run(ExitCode.INTERRUPTED, () -> {
             RestoreFacts facts;
             if (to != null && into == null) {
-                facts = load(to, progress);
+                facts = restoreToDeployment(to, progress);
             } else if (into != null && to == null) {
-                facts = write(into, progress);
+                facts = restoreToFolders(into, progress);
             } else {
-                throw common.misuse("Give either --to URI or --into FOLDER; or --list to see what can be restored");
+                throw common.usageError("Give either --to URI or --into FOLDER; or --list to see what can be restored");
             }
             output.result(facts, facts::print);
             LoadFacts load = facts.load();
@@ -179,8 +179,8 @@ public final class RestoreCommand implements Callable<Integer> {
     }
 
     private int list(Output output) {
-        common.refuse(
-                Stream.concat(Stream.of("--until", "--to", "--into", "--expiry"), ONLY_FOR_A_TARGET.stream())
+        common.rejectOptions(
+                Stream.concat(Stream.of("--until", "--to", "--into", "--expiry"), TARGET_ONLY_OPTIONS.stream())
                         .toList(),
                 "--list");
         BackupList facts = BackupList.of(BackupListing.of(folder));
@@ -188,25 +188,25 @@ public final class RestoreCommand implements Callable<Integer> {
         return ExitCode.OK.code();
     }
 
-    private RestoreFacts load(Deployment target, LoadProgress progress) throws InterruptedException {
-        Restore moment = until.in(folder, salvage);
-        Load load = common.checked(() -> (expiry == Expiry.AS_THEN ? moment.asThenTo(target) : moment.to(target))
+    private RestoreFacts restoreToDeployment(Deployment target, LoadProgress progress) throws InterruptedException {
+        Restore restore = until.resolve(folder, salvage);
+        Load load = common.validate(() -> (expiry == Expiry.AS_THEN ? restore.asThenTo(target) : restore.to(target))
                 .with(settings -> keys.applyTo(settings)
                         .existing(existing)
                         .keysPerSecond(rate.keys())
                         .bytesPerSecond(rate.bytes())
-                        .lose(lose))
+                        .lose(droppedFeatures))
                 .salvage(salvage));
         return RestoreFacts.of(
-                moment, loadOptions.run(load, target, existing == Existing.KEEP, dryRun, progress, common), List.of());
+                restore, loadOptions.run(load, target, existing == Existing.KEEP, dryRun, progress, common), List.of());
     }
 
-    private RestoreFacts write(Path folders, LoadProgress progress) throws InterruptedException {
-        common.refuse(ONLY_FOR_A_TARGET, "--into, which writes the files as they are; use --to");
+    private RestoreFacts restoreToFolders(Path folders, LoadProgress progress) throws InterruptedException {
+        common.rejectOptions(TARGET_ONLY_OPTIONS, "--into, which writes the files as they are; use --to");
         if (expiry == Expiry.AS_THEN) {
-            throw common.misuse("--into writes the true expiry times; for --expiry as-then use --to");
+            throw common.usageError("--into writes the true expiry times; for --expiry as-then use --to");
         }
-        Restore moment = until.in(folder, false);
-        return RestoreFacts.of(moment, null, moment.into(folders, progress));
+        Restore restore = until.resolve(folder, false);
+        return RestoreFacts.of(restore, null, restore.into(folders, progress));
     }
 }

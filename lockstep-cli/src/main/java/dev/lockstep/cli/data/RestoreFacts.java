@@ -13,7 +13,14 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The result of {@code restore}, as text and as JSON. docs/json.md explains the fields. */
+/**
+ * The result of {@code restore}, as text and as JSON (see docs/json.md). A "moment" is a restore point.
+ *
+ * @param exact whether the restore point is consistent across all shards
+ * @param load the result of {@code --to}; null with {@code --into}
+ * @param folders the server folders written by {@code --into}
+ * @param leftOut what {@code --salvage} could not restore
+ */
 record RestoreFacts(
         int schemaVersion,
         String time,
@@ -32,18 +39,18 @@ record RestoreFacts(
 
     record Folder(String path, String slots) {}
 
-    static RestoreFacts of(Restore moment, @Nullable LoadFacts load, List<Restore.ServerFolder> folders) {
+    static RestoreFacts of(Restore restore, @Nullable LoadFacts load, List<Restore.ServerFolder> folders) {
         return new RestoreFacts(
                 1,
-                moment.time().toString(),
-                moment.time().toEpochMilli(),
-                moment.isExact(),
-                moment.name().orElse(null),
+                restore.time().toString(),
+                restore.time().toEpochMilli(),
+                restore.isExact(),
+                restore.name().orElse(null),
                 load,
                 folders.stream()
                         .map(folder -> new Folder(folder.path().toAbsolutePath().toString(), folder.slots()))
                         .toList(),
-                moment.leftOut());
+                restore.leftOut());
     }
 
     void print(Output output) {
@@ -52,8 +59,9 @@ record RestoreFacts(
         }
         int port = FIRST_PORT;
         for (Folder folder : folders) {
-            output.line(server(Path.of(folder.path)) + " --appendonly yes --dir '" + folder.path.replace("'", "'\\''")
-                    + "'" + (folders.size() > 1 ? " --port " + port++ + "  # slots " + folder.slots : ""));
+            output.line(serverExecutable(Path.of(folder.path)) + " --appendonly yes --dir '"
+                    + folder.path.replace("'", "'\\''") + "'"
+                    + (folders.size() > 1 ? " --port " + port++ + "  # slots " + folder.slots : ""));
         }
         String when = time + " (" + BigDecimal.valueOf(epochMillis, 3) + ")";
         if (!leftOut.isEmpty()) {
@@ -74,7 +82,7 @@ record RestoreFacts(
     }
 
     /** The program that has written the snapshot of a folder. Valkey before 9 has the magic of Redis, but its own AUX field. */
-    private static String server(Path folder) {
+    private static String serverExecutable(Path folder) {
         try (DirectoryStream<Path> snapshots = Files.newDirectoryStream(folder.resolve("appendonlydir"), "*.rdb")) {
             for (Path snapshot : snapshots) {
                 try (InputStream in = Files.newInputStream(snapshot)) {

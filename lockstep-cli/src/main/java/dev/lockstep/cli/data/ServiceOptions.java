@@ -56,7 +56,7 @@ final class ServiceOptions {
         return interval != null ? interval : log ? Duration.ofMinutes(1) : Duration.ofSeconds(1);
     }
 
-    boolean logs() {
+    boolean isLogEnabled() {
         return log;
     }
 
@@ -65,8 +65,8 @@ final class ServiceOptions {
      *
      * @throws IllegalArgumentException if the address or the token is invalid
      */
-    Optional<Access> access() {
-        return Optional.ofNullable(listen).map(token::access);
+    Optional<Access> httpAccess() {
+        return Optional.ofNullable(listen).map(token::httpAccess);
     }
 
     @Nullable

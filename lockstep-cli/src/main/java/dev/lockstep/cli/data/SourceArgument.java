@@ -29,7 +29,7 @@ record SourceArgument(@Nullable Deployment deployment, List<Path> files) {
                 if (!text.contains("://") && text.matches("(?is)[./~].*|.*\\.(rdb|aof|gz)")) {
                     throw new TypeConversionException("expected a URI. To load files, write file: before their path");
                 }
-                return new SourceArgument(new DeploymentConverter.OfSource().convert(text), List.of());
+                return new SourceArgument(new DeploymentConverter.ForSource().convert(text), List.of());
             }
             // A comma may be part of a name.
             return new SourceArgument(

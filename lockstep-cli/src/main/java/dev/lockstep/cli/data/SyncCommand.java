@@ -5,8 +5,8 @@ import dev.lockstep.cli.shared.ConfigOption;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Screen;
+import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Load;
@@ -37,7 +37,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code lockstep sync}: keeps a second deployment equal to a first. */
+/**
+ * {@code lockstep sync}: continuously replicates one deployment to another, or loads files once. A member is one of several processes that
+ * share a copy. A cut-over ends a migration: it pauses the source, compares both sides, and stops the copy.
+ */
 @Command(
         name = "sync",
         description = {
@@ -67,8 +70,8 @@ import picocli.CommandLine.Option;
             "  ${ROOT-COMMAND-NAME} sync --from file:dump.rdb --to redis-cluster://new:7000"
         })
 public final class SyncCommand implements Callable<Integer> {
-    private static final Duration SECOND = Duration.ofSeconds(1);
-    private static final List<String> NOT_FOR_FILES = List.of(
+    private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(1);
+    private static final List<String> DEPLOYMENT_ONLY_OPTIONS = List.of(
             "--member",
             "--spool",
             "--spool-size",
@@ -87,10 +90,10 @@ public final class SyncCommand implements Callable<Integer> {
             "--verify-rate");
 
     @Mixin
-    private final DeploymentPair pair = new DeploymentPair();
+    private final DeploymentPair deployments = new DeploymentPair();
 
     @Mixin
-    private final KeyChoice keys = new KeyChoice();
+    private final KeySelectionOptions keys = new KeySelectionOptions();
 
     @Option(
             names = "--member",
@@ -116,7 +119,7 @@ public final class SyncCommand implements Callable<Integer> {
             description =
                     "Size limit of that folder for each shard of the source, such as 512M. It must have room for a snapshot"
                             + " and for what is written meanwhile. Default: 8G.",
-            converter = TypedSize.class,
+            converter = SizeConverter.class,
             order = 12)
     private @Nullable Long spoolSize;
 
@@ -165,7 +168,7 @@ public final class SyncCommand implements Callable<Integer> {
                     "Parts of values to drop if the target cannot hold them: field-expiry, member-expiry, released-entries,"
                             + " duplicate-ids. Default: the copy stops at such a value.",
             order = 16)
-    private String[] lose = {};
+    private String[] droppedFeatures = {};
 
     @Option(
             names = "--way",
@@ -173,9 +176,9 @@ public final class SyncCommand implements Callable<Integer> {
             description =
                     "psync: copy as a replica does. key-by-key: read each key that changes, which promises less. Default: auto,"
                             + " which is psync unless the source refuses it.",
-            converter = TypedWay.class,
+            converter = CopyModeConverter.class,
             order = 17)
-    private Way way = Way.AUTO;
+    private Way copyMode = Way.AUTO;
 
     @Option(
             names = "--psync-command",
@@ -245,7 +248,7 @@ public final class SyncCommand implements Callable<Integer> {
             paramLabel = "TIME",
             description = "How much longer the source accepts no writes after --cut-over, at least 10s. Default: 60s.",
             order = 24)
-    private Duration hold = Duration.ofMinutes(1);
+    private Duration extraPause = Duration.ofMinutes(1);
 
     @Option(
             names = "--overwrite-cut-over",
@@ -253,7 +256,7 @@ public final class SyncCommand implements Callable<Integer> {
             description =
                     "Overwrite a target that the command cut-over has handed to the application. Without it, sync refuses,"
                             + " and names the TIME.",
-            converter = CutOverTime.class,
+            converter = CutOverTimeConverter.class,
             order = 25)
     private @Nullable Instant overwriteCutOver;
 
@@ -270,60 +273,61 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Output output = common.output(serviceOptions.logs());
-        if (!pair.files().isEmpty()) {
+        Output output = common.output(serviceOptions.isLogEnabled());
+        if (!deployments.files().isEmpty()) {
             return load(output);
         }
-        common.refuse(
+        common.rejectOptions(
                 List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--kept-keys"),
                 "a deployment; it is for --from file:PATH");
         if (existing == Existing.KEEP) {
-            throw common.misuse("--existing keep is for --from file:PATH and for restore: a copy that follows"
+            throw common.usageError("--existing keep is for --from file:PATH and for restore: a copy that follows"
                     + " its source must be the only writer of its keys. Choose fail or replace");
         }
-        refuseWhatNoMemberCanDo();
-        SyncSettings settings = common.checked(
-                () -> settings(Sync.from(pair.from()).to(pair.to())).member(member));
-        Optional<Access> access = common.checked(serviceOptions::access);
-        Verify verify = common.checked(() -> comparison().rate(serviceOptions.verifyRate()));
+        validateMemberOptions();
+        SyncSettings settings = common.validate(() ->
+                applyOptions(Sync.from(deployments.from()).to(deployments.to())).member(member));
+        Optional<Access> access = common.validate(serviceOptions::httpAccess);
+        Verify verify = common.validate(() -> newVerify().rate(serviceOptions.verifyRate()));
         if (dryRun) {
             return StopSignal.run(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
-        SyncLog log = new SyncLog(output, serviceOptions.logs());
+        SyncLog log = new SyncLog(output, serviceOptions.isLogEnabled());
         return StopSignal.run(
                 untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK,
                 () -> run(settings, access, verify, log, output),
-                () -> log.stopped(spool == null ? Path.of("lockstep-spool") : spool));
+                () -> log.logResumePoint(spool == null ? Path.of("lockstep-spool") : spool));
     }
 
-    private void refuseWhatNoMemberCanDo() {
+    private void validateMemberOptions() {
         if (common.isGiven("--member") && cutOver) {
-            throw common.misuse(
+            throw common.usageError(
                     "--cut-over cannot go with --member, because one pause must cover all members. Leave them"
                             + " running, and use '" + Output.commandName() + " cut-over --to TARGET'");
         }
         if (common.isGiven("--member") && existing == Existing.WIPE) {
-            throw common.misuse(
+            throw common.usageError(
                     "--existing wipe cannot go with --member, because it would remove what the other members have"
                             + " copied. Empty the target before you start the first member, and leave the option out");
         }
     }
 
     private int load(Output output) throws Exception {
-        common.refuse(NOT_FOR_FILES, "files, which are loaded once; leave it out");
-        Load load = common.checked(() -> Load.from(pair.files().toArray(Path[]::new))
-                .to(pair.to())
-                .with(this::settings)
+        common.rejectOptions(DEPLOYMENT_ONLY_OPTIONS, "files, which are loaded once; leave it out");
+        Load load = common.validate(() -> Load.from(deployments.files().toArray(Path[]::new))
+                .to(deployments.to())
+                .with(this::applyOptions)
                 .salvage(salvage));
         LoadProgress progress = new LoadProgress(output, serviceOptions.interval());
         return StopSignal.run(ExitCode.INTERRUPTED, () -> {
-            LoadFacts facts = loadOptions.run(load, pair.to(), existing == Existing.KEEP, dryRun, progress, common);
+            LoadFacts facts =
+                    loadOptions.run(load, deployments.to(), existing == Existing.KEEP, dryRun, progress, common);
             output.result(facts, facts::print);
             return facts.exitCode();
         });
     }
 
-    private SyncSettings settings(SyncSettings base) {
+    private SyncSettings applyOptions(SyncSettings base) {
         SyncSettings settings = keys.applyTo(base)
                 .keysPerSecond(rate.keys())
                 .bytesPerSecond(rate.bytes())
@@ -331,8 +335,8 @@ public final class SyncCommand implements Callable<Integer> {
                 .acceptLoss(acceptLoss)
                 .endsByCutOver(cutOver)
                 .writesStopped(writesStopped)
-                .lose(lose)
-                .way(way)
+                .lose(droppedFeatures)
+                .way(copyMode)
                 .psyncCommand(psyncCommand);
         for (NodePsync each : psyncCommandAt) {
             settings = settings.psyncCommand(each.node(), each.name());
@@ -345,62 +349,65 @@ public final class SyncCommand implements Callable<Integer> {
         return spoolSize == null ? settings : settings.spoolBytes(spoolSize);
     }
 
-    private Verify comparison() {
-        return keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose);
+    private Verify newVerify() {
+        return keys.applyTo(Verify.between(deployments.from(), deployments.to()))
+                .lose(droppedFeatures);
     }
 
     private ExitCode preflight(SyncSettings settings, Output output) throws InterruptedException {
-        PreflightFacts facts = PreflightFacts.of(pair, settings.preflight());
+        PreflightFacts facts = PreflightFacts.of(deployments, settings.preflight());
         output.result(facts, facts::print);
         return facts.ready() ? ExitCode.OK : ExitCode.FAILURE;
     }
 
     private ExitCode run(SyncSettings settings, Optional<Access> access, Verify verify, SyncLog log, Output output)
             throws InterruptedException {
-        SyncSpeed speed = new SyncSpeed(pair.from().toString(), pair.to().toString(), member);
-        try (SyncService service = new SyncService(speed, member)) {
+        SyncRateTracker rates = new SyncRateTracker(
+                deployments.from().toString(), deployments.to().toString(), member);
+        try (SyncService service = new SyncService(rates, member)) {
             // First, so that a port that is taken leaves the servers untouched.
-            access.map(service::listen).ifPresent(uri -> log.note("Listening on " + uri));
-            log.info("Copying from " + pair.from() + " to " + pair.to()
+            access.map(service::listen).ifPresent(uri -> log.printMessage("Listening on " + uri));
+            log.info("Copying from " + deployments.from() + " to " + deployments.to()
                     + (member.isOnly() ? "" : " as member " + member));
             try (Sync sync = settings.listener(log).start()) {
-                log.follow(sync);
-                service.follow(sync);
-                Duration every = serviceOptions.verifyEvery();
-                if (every != null) {
-                    service.compare(verify.slots(sync.slots()), every);
+                log.attach(sync);
+                service.attach(sync);
+                Duration verifyInterval = serviceOptions.verifyEvery();
+                if (verifyInterval != null) {
+                    service.startComparing(verify.slots(sync.slots()), verifyInterval);
                 }
-                Optional<OrderedCutOver> ordered;
+                Optional<OrderedCutOver> requestedCutOver;
                 try {
-                    ordered = follow(sync, speed, log, output);
+                    requestedCutOver = monitor(sync, rates, log, output);
                 } finally {
                     service.stopComparing();
                 }
-                if (ordered.isPresent() && serviceOptions.logs()) {
+                if (requestedCutOver.isPresent() && serviceOptions.isLogEnabled()) {
                     log.info("The cut-over is done, and the copy has ended. A restarted sync refuses this target");
                     return ExitCode.OK;
                 }
                 return cutOver
                         ? cutOver(sync, output)
-                        : ordered.map(end -> report(end, output)).orElse(ExitCode.OK);
+                        : requestedCutOver.map(end -> report(end, output)).orElse(ExitCode.OK);
             }
         }
     }
 
-    /** Shows the progress until the copy is stopped, an order has ended it, or it has caught up if that is the goal. */
-    private Optional<OrderedCutOver> follow(Sync sync, SyncSpeed speed, SyncLog log, Output output)
+    /** Shows the progress until the copy is stopped, a cut-over request has ended it, or it has caught up if that is the goal. */
+    private Optional<OrderedCutOver> monitor(Sync sync, SyncRateTracker rates, SyncLog log, Output output)
             throws InterruptedException {
         // Check at least once a second, so that a failure ends the command even if --interval is long.
-        Duration step = Collections.min(List.of(serviceOptions.interval(), SECOND));
-        try (Screen screen = Screen.on(output, !output.isJson() && !serviceOptions.logs() && Output.isTerminal(1))) {
+        Duration pollInterval = Collections.min(List.of(serviceOptions.interval(), MAX_POLL_INTERVAL));
+        try (Screen screen =
+                Screen.open(output, !output.isJson() && !serviceOptions.isLogEnabled() && Output.isTerminal(1))) {
             Consumer<SyncFacts> show =
                     facts -> output.result(facts, stdout -> printProgress(facts, log, stdout, screen));
             AtomicReference<Duration> nextShown = new AtomicReference<>(Duration.ZERO);
-            Consumer<SyncProgress> onProgress = now -> {
-                SyncFacts facts = speed.facts(now);
-                log.problems(now);
-                if (now.elapsed().compareTo(nextShown.get()) >= 0) {
-                    nextShown.set(now.elapsed().plus(serviceOptions.interval()));
+            Consumer<SyncProgress> onProgress = progress -> {
+                SyncFacts facts = rates.summarize(progress);
+                log.logProblemChanges(progress);
+                if (progress.elapsed().compareTo(nextShown.get()) >= 0) {
+                    nextShown.set(progress.elapsed().plus(serviceOptions.interval()));
                     show.accept(facts);
                 }
             };
@@ -408,28 +415,30 @@ public final class SyncCommand implements Callable<Integer> {
                 do {
                     onProgress.accept(sync.progress());
                     log.throwIfSourceIsEmpty();
-                } while (!sync.awaitInStep(step));
-                show.accept(speed.facts(sync.progress()));
+                } while (!sync.awaitInStep(pollInterval));
+                show.accept(rates.summarize(sync.progress()));
                 return Optional.empty();
             }
-            sync.acceptOrders(comparison(), log);
-            Optional<OrderedCutOver> ordered;
+            sync.acceptOrders(newVerify(), log);
+            Optional<OrderedCutOver> requestedCutOver;
             do {
                 onProgress.accept(sync.progress());
-                ordered = sync.awaitOrderedCutOver(step);
-            } while (ordered.isEmpty());
-            return ordered;
+                requestedCutOver = sync.awaitOrderedCutOver(pollInterval);
+            } while (requestedCutOver.isEmpty());
+            return requestedCutOver;
         }
     }
 
     private ExitCode cutOver(Sync sync, Output output) throws InterruptedException {
         AtomicReference<@Nullable VerifyResult> verifyResult = new AtomicReference<>();
-        Proof live = comparison().liveProof(verifyResult::set);
+        Proof liveCheck = newVerify().liveProof(verifyResult::set);
         CutOver result;
         try {
-            // Wrapped in a lambda, the proof is no longer live: it compares every key during the pause.
+            // Wrapped in a lambda, the check is no longer incremental: it compares every key during the pause.
             result = sync.cutOver(
-                    hold, comparePaused ? () -> live.holds() : live, output.isJson() ? text -> {} : output::line);
+                    extraPause,
+                    comparePaused ? () -> liveCheck.holds() : liveCheck,
+                    output.isJson() ? text -> {} : output::line);
         } catch (TopologyException e) { // not a failure to connect: the copy was already running
             throw new SyncException(
                     "The two could not be compared: " + e.getMessage()
@@ -437,17 +446,18 @@ public final class SyncCommand implements Callable<Integer> {
                     e);
         }
         return report(
-                new OrderedCutOver(pair.from().toString(), result, Objects.requireNonNull(verifyResult.get())), output);
+                new OrderedCutOver(deployments.from().toString(), result, Objects.requireNonNull(verifyResult.get())),
+                output);
     }
 
     private ExitCode report(OrderedCutOver result, Output output) {
-        CutOverFacts facts = CutOverFacts.of(pair.to(), keys.isByPattern(), result);
+        CutOverFacts facts = CutOverFacts.of(deployments.to(), keys.hasPatterns(), result);
         output.result(facts, stdout -> facts.print(stdout, "the same command continues it"));
         return facts.exitCode();
     }
 
     private void printProgress(SyncFacts facts, SyncLog log, Output output, Screen screen) {
-        if (serviceOptions.logs()) {
+        if (serviceOptions.isLogEnabled()) {
             log.info("After " + SyncText.line(facts));
         } else if (Output.isTerminal(1)) {
             screen.show(SyncText.lines(facts));

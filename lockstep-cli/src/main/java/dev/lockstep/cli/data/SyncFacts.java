@@ -5,12 +5,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The progress of a copy, as text and as JSON.
+ * A progress report of {@code sync}, as text and as JSON.
  *
- * @param elapsedMillis since this process began
+ * @param elapsedMillis since this process started
  * @param inStep whether the full copy is done, and the target has reached the source's last known offset
- * @param shards the shards of the source; of a member, those that it follows
- * @param member such as 0/3; null for a copy of one process
+ * @param shards the source shards that this process copies
+ * @param member which of several cooperating processes this is, such as 0/3; null for a single process
  */
 record SyncFacts(
         int schemaVersion,
@@ -21,7 +21,7 @@ record SyncFacts(
         List<ShardFacts> shards,
         @Nullable String member) {
 
-    static boolean isFollowing(SyncProgress.Phase phase) {
+    static boolean isStreaming(SyncProgress.Phase phase) {
         return phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;
     }
 
@@ -56,22 +56,22 @@ record SyncFacts(
 
         static ShardFacts of(SyncProgress.Lane progress, @Nullable Long keysPerSecond, @Nullable Long bytesPerSecond) {
             boolean copying = progress.phase() == SyncProgress.Phase.FULL_COPY;
-            boolean following = isFollowing(progress.phase());
-            Long total = progress.snapshotTotal() < 0 ? null : (Long) progress.snapshotTotal();
+            boolean streaming = isStreaming(progress.phase());
+            Long totalBytes = progress.snapshotTotal() < 0 ? null : (Long) progress.snapshotTotal();
             return new ShardFacts(
                     progress.shard(),
                     progress.phase().name(),
                     progress.snapshotBytes(),
-                    total,
+                    totalBytes,
                     progress.keys(),
                     copying ? keysPerSecond : null,
                     bytesPerSecond,
-                    copying && total != null && bytesPerSecond != null && bytesPerSecond > 0
-                            ? (Long) ((total - progress.snapshotBytes() + bytesPerSecond - 1) / bytesPerSecond)
+                    copying && totalBytes != null && bytesPerSecond != null && bytesPerSecond > 0
+                            ? (Long) ((totalBytes - progress.snapshotBytes() + bytesPerSecond - 1) / bytesPerSecond)
                             : null,
                     progress.units(),
-                    following ? progress.lagBytes() : null,
-                    following ? progress.lagMillis() : null,
+                    streaming ? progress.lagBytes() : null,
+                    streaming ? progress.lagMillis() : null,
                     progress.trouble().isEmpty() ? null : progress.trouble());
         }
     }

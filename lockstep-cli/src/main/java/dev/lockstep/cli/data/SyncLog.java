@@ -15,15 +15,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Reports the events of a copy. Most appear only with {@code --log}, because without it the progress display shows them. */
+/** Reports the events of {@code sync}. Most appear only with {@code --log}, because otherwise the progress display shows them. */
 final class SyncLog implements SyncListener, CutOverListener {
     private static final Logger LOG = LoggerFactory.getLogger(SyncLog.class);
 
-    private final boolean logs;
+    private final boolean logEnabled;
     private final Consumer<String> userMessages;
 
     /** The last problem of each shard that has one. Confined to the command's thread. */
-    private final Map<String, String> problems = new HashMap<>();
+    private final Map<String, String> problemByShard = new HashMap<>();
 
     /** Null until the copy has begun. Confined to the command's thread. */
     private @Nullable Sync sync;
@@ -31,22 +31,22 @@ final class SyncLog implements SyncListener, CutOverListener {
     private volatile boolean waitsForEmptySource;
     private volatile boolean keyByKey;
 
-    SyncLog(Output output, boolean logs) {
-        this.logs = logs;
-        this.userMessages = logs ? LOG::info : output::progress;
+    SyncLog(Output output, boolean logEnabled) {
+        this.logEnabled = logEnabled;
+        this.userMessages = logEnabled ? LOG::info : output::progress;
     }
 
-    void follow(Sync started) {
+    void attach(Sync started) {
         sync = started;
     }
 
     /** Prints a message for the user, with or without {@code --log}. */
-    void note(String text) {
+    void printMessage(String text) {
         userMessages.accept(text);
     }
 
     void info(String text) {
-        if (logs) {
+        if (logEnabled) {
             LOG.info("{}", text);
         }
     }
@@ -58,7 +58,7 @@ final class SyncLog implements SyncListener, CutOverListener {
 
     @Override
     public void replaces(long atLeast) {
-        note(String.format(
+        printMessage(String.format(
                 Locale.ROOT,
                 "The target has %s%,d keys. Those that the source does not have will be removed.",
                 atLeast < 100_000 ? "" : "at least ",
@@ -77,8 +77,9 @@ final class SyncLog implements SyncListener, CutOverListener {
 
     @Override
     public void step(String line) {
-        if (logs || !Output.isTerminal(1)) { // it would tear the progress display, and the order's sender shows it
-            note(line);
+        // it would corrupt the progress display, and the cut-over command shows it anyway
+        if (logEnabled || !Output.isTerminal(1)) {
+            printMessage(line);
         }
     }
 
@@ -88,10 +89,10 @@ final class SyncLog implements SyncListener, CutOverListener {
     }
 
     /** Logs the problems that have come or gone since the last call. The listener's events lack some, such as a broken stream. */
-    void problems(SyncProgress now) {
-        for (SyncProgress.Lane progress : now.lanes()) {
-            String before = problems.put(progress.shard(), progress.trouble());
-            if (logs && !progress.trouble().equals(before == null ? "" : before)) {
+    void logProblemChanges(SyncProgress current) {
+        for (SyncProgress.Lane progress : current.lanes()) {
+            String before = problemByShard.put(progress.shard(), progress.trouble());
+            if (logEnabled && !progress.trouble().equals(before == null ? "" : before)) {
                 if (progress.trouble().isEmpty()) {
                     LOG.info("{}: the problem is gone", progress.shard());
                 } else {
@@ -111,7 +112,7 @@ final class SyncLog implements SyncListener, CutOverListener {
     }
 
     /** Logs where the next start continues. */
-    void stopped(Path spool) {
+    void logResumePoint(Path spool) {
         if (sync == null) {
             info("Stopped before the copy began. The next start continues from what the target has recorded");
             return;
@@ -120,12 +121,12 @@ final class SyncLog implements SyncListener, CutOverListener {
             info("Stopped. The source is copied key by key, so the next start reads all its keys once more");
             return;
         }
-        sync.progress().lanes().forEach(progress -> info(progress.shard() + ": " + continuation(progress)));
+        sync.progress().lanes().forEach(progress -> info(progress.shard() + ": " + describeResumePoint(progress)));
         info("Stopped. To continue, start the same copy with the same spool, "
                 + spool.toAbsolutePath().normalize());
     }
 
-    static String continuation(SyncProgress.Lane progress) {
+    static String describeResumePoint(SyncProgress.Lane progress) {
         return switch (progress.phase()) {
             case CONNECTING -> "was not copying; the next start continues from what the target has recorded";
             case FULL_COPY ->

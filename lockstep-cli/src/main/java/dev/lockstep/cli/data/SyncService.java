@@ -15,53 +15,56 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What runs beside a copy: its HTTP server, and its comparisons. The command's thread calls it, and the server's threads read it. */
+/**
+ * The background services of {@code sync}: its HTTP server and its periodic comparisons. The command's thread controls it, and the server's
+ * threads read it. A member is one of several processes that share a copy.
+ */
 final class SyncService implements AutoCloseable {
-    private static final SyncProgress NOT_BEGUN = new SyncProgress(Duration.ZERO, List.of());
+    private static final SyncProgress NOT_STARTED = new SyncProgress(Duration.ZERO, List.of());
 
-    private final SyncSpeed speed;
+    private final SyncRateTracker rates;
     private final Member member;
     private volatile @Nullable Sync sync;
-    private volatile @Nullable RepeatedComparison comparison;
+    private volatile @Nullable PeriodicComparison comparison;
     private @Nullable CopyServer server;
 
-    SyncService(SyncSpeed speed, Member member) {
-        this.speed = speed;
+    SyncService(SyncRateTracker rates, Member member) {
+        this.rates = rates;
         this.member = member;
     }
 
-    /** Starts the server, which says "connecting" until there is a copy to {@link #follow}. */
+    /** Starts the server, which says "connecting" until there is a copy to {@link #attach}. */
     URI listen(Access access) {
         server = new CopyServer(access, this::state, this::bindMeters);
         return server.uri();
     }
 
-    void follow(Sync started) {
+    void attach(Sync started) {
         sync = started;
     }
 
-    void compare(Verify verify, Duration every) {
-        RepeatedComparison repeated = new RepeatedComparison(verify, every, this::progress);
-        comparison = repeated;
-        repeated.start();
+    void startComparing(Verify verify, Duration interval) {
+        PeriodicComparison periodic = new PeriodicComparison(verify, interval, this::progress);
+        comparison = periodic;
+        periodic.start();
     }
 
     /** Ends the comparisons. The last result is still served. */
     void stopComparing() {
-        RepeatedComparison repeated = comparison;
-        if (repeated != null) {
-            repeated.close();
+        PeriodicComparison periodic = comparison;
+        if (periodic != null) {
+            periodic.close();
         }
     }
 
     private SyncProgress progress() {
         Sync running = sync;
-        return running == null ? NOT_BEGUN : running.progress();
+        return running == null ? NOT_STARTED : running.progress();
     }
 
     private CopyState state() {
-        RepeatedComparison repeated = comparison;
-        return speed.state(progress(), repeated == null ? null : repeated.last());
+        PeriodicComparison periodic = comparison;
+        return rates.state(progress(), periodic == null ? null : periodic.lastResult());
     }
 
     private void bindMeters(MeterRegistry registry) {
@@ -75,9 +78,9 @@ final class SyncService implements AutoCloseable {
                         .register(registry);
             }
         }
-        RepeatedComparison repeated = comparison;
-        if (repeated != null) {
-            repeated.bindTo(registry);
+        PeriodicComparison periodic = comparison;
+        if (periodic != null) {
+            periodic.bindTo(registry);
         }
     }
 

@@ -5,8 +5,8 @@ import static org.jline.utils.AttributedStyle.GREEN;
 import static org.jline.utils.AttributedStyle.YELLOW;
 
 import dev.lockstep.cli.data.SyncFacts.ShardFacts;
+import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
-import dev.lockstep.cli.shared.TypedSize;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -16,16 +16,16 @@ import org.jspecify.annotations.Nullable;
 
 /** What {@code sync} shows while it runs: a table on a terminal, elsewhere one line. Colour only repeats what a word says. */
 final class SyncText {
-    private static final long MILLIS = 1_000;
-    private static final long MINUTE = 60;
-    private static final long HOUR = 3_600;
+    private static final long MILLIS_PER_SECOND = 1_000;
+    private static final long SECONDS_PER_MINUTE = 60;
+    private static final long SECONDS_PER_HOUR = 3_600;
 
     private SyncText() {}
 
     static List<AttributedString> lines(SyncFacts facts) {
         List<AttributedString> lines = new ArrayList<>();
         lines.add(new AttributedString("from " + facts.from() + "  to " + facts.to() + member(facts) + "  for "
-                + seconds(facts.elapsedMillis() / MILLIS)));
+                + formatSeconds(facts.elapsedMillis() / MILLIS_PER_SECOND)));
         lines.add(AttributedString.EMPTY);
         Table table = new Table("SHARD", "PHASE", ">SNAPSHOT", ">KEYS", ">RATE", ">LEFT", ">LAG", ">FOR", "PROBLEM");
         for (ShardFacts shard : facts.shards()) {
@@ -35,8 +35,8 @@ final class SyncText {
                     isCopying(shard) ? snapshot(shard) : "",
                     String.format(Locale.ROOT, "%,d", shard.keys()),
                     rate(shard),
-                    shard.secondsLeft() == null ? "" : seconds(shard.secondsLeft()),
-                    shard.lagBytes() == null ? "" : TypedSize.text(shard.lagBytes()),
+                    shard.secondsLeft() == null ? "" : formatSeconds(shard.secondsLeft()),
+                    shard.lagBytes() == null ? "" : SizeConverter.format(shard.lagBytes()),
                     lagTime(shard.lagMillis()),
                     shard.problem() == null ? "" : shard.problem());
         }
@@ -45,7 +45,7 @@ final class SyncText {
     }
 
     static String line(SyncFacts facts) {
-        return seconds(facts.elapsedMillis() / MILLIS) + member(facts) + "  "
+        return formatSeconds(facts.elapsedMillis() / MILLIS_PER_SECOND) + member(facts) + "  "
                 + facts.shards().stream().map(SyncText::text).collect(Collectors.joining("; "));
     }
 
@@ -54,18 +54,18 @@ final class SyncText {
     }
 
     private static String text(ShardFacts shard) {
-        String what = isCopying(shard)
+        String details = isCopying(shard)
                 ? snapshot(shard) + ", " + String.format(Locale.ROOT, "%,d", shard.keys()) + " keys"
                         + (shard.keysPerSecond() == null
                                 ? ""
                                 : ", " + rate(shard)
                                         + String.format(Locale.ROOT, ", %,d keys/s", shard.keysPerSecond()))
-                        + (shard.secondsLeft() == null ? "" : ", " + seconds(shard.secondsLeft()) + " left")
+                        + (shard.secondsLeft() == null ? "" : ", " + formatSeconds(shard.secondsLeft()) + " left")
                 : shard.lagBytes() == null
                         ? ""
-                        : "lag " + TypedSize.text(shard.lagBytes()) + ", " + lagTime(shard.lagMillis())
+                        : "lag " + SizeConverter.format(shard.lagBytes()) + ", " + lagTime(shard.lagMillis())
                                 + (shard.bytesPerSecond() == null ? "" : ", " + rate(shard));
-        return shard.shard() + ": " + phase(shard) + (what.isEmpty() ? "" : ", " + what)
+        return shard.shard() + ": " + phase(shard) + (details.isEmpty() ? "" : ", " + details)
                 + (shard.problem() == null ? "" : " (" + shard.problem() + ")");
     }
 
@@ -89,26 +89,31 @@ final class SyncText {
     private static String snapshot(ShardFacts shard) {
         Long total = shard.snapshotTotalBytes();
         if (total == null) {
-            return TypedSize.text(shard.snapshotBytes());
+            return SizeConverter.format(shard.snapshotBytes());
         }
         long percent = total == 0 ? 100 : 100 * shard.snapshotBytes() / total;
-        return TypedSize.text(shard.snapshotBytes()) + " of " + TypedSize.text(total) + " (" + percent + "%)";
+        return SizeConverter.format(shard.snapshotBytes()) + " of " + SizeConverter.format(total) + " (" + percent
+                + "%)";
     }
 
     private static String rate(ShardFacts shard) {
-        return shard.bytesPerSecond() == null ? "" : TypedSize.text(shard.bytesPerSecond()) + "/s";
+        return shard.bytesPerSecond() == null ? "" : SizeConverter.format(shard.bytesPerSecond()) + "/s";
     }
 
     private static String lagTime(@Nullable Long millis) {
-        return millis == null ? "" : String.format(Locale.ROOT, "%.1f s", (double) millis / MILLIS);
+        return millis == null ? "" : String.format(Locale.ROOT, "%.1f s", (double) millis / MILLIS_PER_SECOND);
     }
 
-    private static String seconds(long seconds) {
-        if (seconds < MINUTE) {
+    private static String formatSeconds(long seconds) {
+        if (seconds < SECONDS_PER_MINUTE) {
             return seconds + " s";
         }
-        return seconds < HOUR
-                ? String.format(Locale.ROOT, "%d:%02d min", seconds / MINUTE, seconds % MINUTE)
-                : String.format(Locale.ROOT, "%d:%02d h", seconds / HOUR, seconds % HOUR / MINUTE);
+        return seconds < SECONDS_PER_HOUR
+                ? String.format(Locale.ROOT, "%d:%02d min", seconds / SECONDS_PER_MINUTE, seconds % SECONDS_PER_MINUTE)
+                : String.format(
+                        Locale.ROOT,
+                        "%d:%02d h",
+                        seconds / SECONDS_PER_HOUR,
+                        seconds % SECONDS_PER_HOUR / SECONDS_PER_MINUTE);
     }
 }

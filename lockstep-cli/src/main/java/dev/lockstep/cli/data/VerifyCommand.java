@@ -24,7 +24,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code lockstep verify}: whether two deployments hold the same keys, or a backup is sound. */
+/** {@code lockstep verify}: compares two deployments, or checks the integrity of a backup. */
 @Command(
         name = "verify",
         modelTransformer = DeploymentPair.NotRequired.class,
@@ -55,7 +55,7 @@ import picocli.CommandLine.Parameters;
             "  ${ROOT-COMMAND-NAME} verify --from redis://old:6379 --to redis-cluster://new:7000"
         })
 public final class VerifyCommand implements Callable<Integer> {
-    private static final List<String> ONLY_TO_COMPARE = List.of(
+    private static final List<String> COMPARISON_OPTIONS = List.of(
             "--from",
             "--to",
             "--include",
@@ -92,10 +92,10 @@ public final class VerifyCommand implements Callable<Integer> {
     private @Nullable Duration maxAge;
 
     @Mixin
-    private final DeploymentPair pair = new DeploymentPair();
+    private final DeploymentPair deployments = new DeploymentPair();
 
     @Mixin
-    private final KeyChoice keys = new KeyChoice();
+    private final KeySelectionOptions keys = new KeySelectionOptions();
 
     @Option(
             names = "--member",
@@ -118,14 +118,14 @@ public final class VerifyCommand implements Callable<Integer> {
                     "How long a key may take until both sides agree on it. Give 5 times as long as the target may lag."
                             + " Default: 10s.",
             order = 7)
-    private @Nullable Duration patience;
+    private @Nullable Duration settleTimeout;
 
     @Option(
             names = "--name",
             paramLabel = "N",
             description = "Number of keys to name at most. All are counted. Default: 100.",
             order = 8)
-    private @Nullable Integer named;
+    private @Nullable Integer maxListedKeys;
 
     @Option(
             names = "--fail-on-empty",
@@ -140,7 +140,7 @@ public final class VerifyCommand implements Callable<Integer> {
             split = ",",
             description = "As for sync. With field-expiry, the expiry times of hash fields are not compared.",
             order = 10)
-    private String[] lose = {};
+    private String[] droppedFeatures = {};
 
     @Mixin
     private final CommonOptions common = CommonOptions.withJson(11, "Print one JSON object.");
@@ -150,34 +150,35 @@ public final class VerifyCommand implements Callable<Integer> {
         Output output = common.output();
         Path files = folder;
         if (files == null) {
-            Verify verify = common.checked(this::plan);
+            Verify verify = common.validate(this::configureVerify);
             return StopSignal.run(ExitCode.INTERRUPTED, () -> run(verify, output));
         }
         if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) { // not quoted, because it may have a password
-            throw common.misuse("Expected a folder. Give URIs with --from and --to");
+            throw common.usageError("Expected a folder. Give URIs with --from and --to");
         }
-        return StopSignal.run(ExitCode.INTERRUPTED, () -> check(files, output));
+        return StopSignal.run(ExitCode.INTERRUPTED, () -> verifyFolder(files, output));
     }
 
-    private ExitCode check(Path files, Output output) throws InterruptedException {
+    private ExitCode verifyFolder(Path files, Output output) throws InterruptedException {
         LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
-        Verify verify = deep ? common.checked(this::plan) : null;
-        common.refuse(deep ? List.of() : ONLY_TO_COMPARE, "a FOLDER without --deep");
+        Verify verify = deep ? common.validate(this::configureVerify) : null;
+        common.rejectOptions(deep ? List.of() : COMPARISON_OPTIONS, "a FOLDER without --deep");
         Load load = deep
-                ? common.checked(() -> Load.from(files)
-                        .to(pair.to())
-                        .with(settings -> keys.applyTo(settings).lose(lose)))
+                ? common.validate(() -> Load.from(files)
+                        .to(deployments.to())
+                        .with(settings -> keys.applyTo(settings).lose(droppedFeatures)))
                 : null;
-        FolderCheck folderCheck = examine(files, progress);
+        FolderCheck folderCheck = readFolder(files, progress);
         FileCheck check = folderCheck.files();
         VerifyFacts compared = null;
         if (load != null && verify != null && check.verdict().compareTo(FileCheck.Verdict.GAPS) <= 0) {
             load.listener(progress).run();
-            compared = VerifyFacts.of(pair, keys, member, compare(verify, output));
+            compared = VerifyFacts.of(deployments, keys, member, compare(verify, output));
         }
-        FolderFacts.Age age = maxAge == null
+        FolderFacts.AgeCheck age = maxAge == null
                 ? null
-                : FolderFacts.Age.of(folderCheck.restores(), BackupState.staleReason(files), maxAge, Instant.now());
+                : FolderFacts.AgeCheck.of(
+                        folderCheck.restores(), BackupState.staleReason(files), maxAge, Instant.now());
         if (age == null) {
             progress.warnIfStale(files);
         }
@@ -187,7 +188,7 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     /** For a monitor, a folder that is gone or cannot be read is a finding too. */
-    private FolderCheck examine(Path files, LoadProgress progress) throws InterruptedException {
+    private FolderCheck readFolder(Path files, LoadProgress progress) throws InterruptedException {
         if (maxAge == null) {
             return FolderCheck.of(files, progress);
         }
@@ -201,20 +202,21 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    private Verify plan() {
-        common.refuse(
+    private Verify configureVerify() {
+        common.rejectOptions(
                 folder == null ? List.of("--deep", "--max-age") : List.of("--fail-on-empty", "--member"),
                 folder == null ? "two deployments; name a FOLDER too" : "a FOLDER");
         for (String option : List.of("--from", "--to")) {
             if (!common.isGiven(option)) {
-                throw common.misuse("Missing required option: '" + option + "=URI'");
+                throw common.usageError("Missing required option: '" + option + "=URI'");
             }
         }
-        Verify verify =
-                keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose).member(member);
+        Verify verify = keys.applyTo(Verify.between(deployments.from(), deployments.to()))
+                .lose(droppedFeatures)
+                .member(member);
         verify = rate == null ? verify : verify.rate(rate);
-        verify = named == null ? verify : verify.named(named);
-        return patience == null ? verify : verify.patience(patience);
+        verify = maxListedKeys == null ? verify : verify.named(maxListedKeys);
+        return settleTimeout == null ? verify : verify.patience(settleTimeout);
     }
 
     private static VerifyResult compare(Verify verify, Output output) throws InterruptedException {
@@ -225,7 +227,7 @@ public final class VerifyCommand implements Callable<Integer> {
 
     private ExitCode run(Verify verify, Output output) throws InterruptedException {
         VerifyResult result = compare(verify, output);
-        VerifyFacts facts = VerifyFacts.of(pair, keys, member, result);
+        VerifyFacts facts = VerifyFacts.of(deployments, keys, member, result);
         output.result(facts, facts::print);
         return switch (result.verdict()) {
             case EQUAL -> failOnEmpty && result.keys() == 0 ? ExitCode.FAILURE : ExitCode.OK;

@@ -12,16 +12,16 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of a comparison, as text and as JSON.
+ * The result of comparing two deployments, as text and as JSON.
  *
  * @param verdict EQUAL, DIFFERENT or UNSETTLED
  * @param keys how many keys of the source were compared
  * @param differences keys that differ, up to the limit of {@code --name}
- * @param unsettledKeys keys that could not be judged, up to the limit of {@code --name}
- * @param functions what differs between the functions, in words
- * @param doubts why keys may have been overlooked, in words
+ * @param unsettledKeys keys without a result, for example because they kept changing, up to the same limit
+ * @param functions descriptions of the differences between the Redis functions
+ * @param doubts reasons why keys may have been missed
  * @param noKeyChosen whether patterns were given and no key of either side matches them
- * @param member such as 0/3, if only its share was compared
+ * @param member the share of the keys that was compared, such as 0/3; null for all
  */
 record VerifyFacts(
         int schemaVersion,
@@ -39,8 +39,8 @@ record VerifyFacts(
         boolean noKeyChosen,
         @Nullable String member) {
 
-    static VerifyFacts of(DeploymentPair pair, KeyChoice keys, Member member, VerifyResult result) {
-        return of(pair.from().toString(), pair.to().toString(), keys.isByPattern(), member, result);
+    static VerifyFacts of(DeploymentPair pair, KeySelectionOptions keys, Member member, VerifyResult result) {
+        return of(pair.from().toString(), pair.to().toString(), keys.hasPatterns(), member, result);
     }
 
     static VerifyFacts of(Deployment from, Deployment to, boolean byPattern, VerifyResult result) {
@@ -97,12 +97,12 @@ record VerifyFacts(
         }
     }
 
-    private static void print(Output output, String what, String title, List<Difference> named, long all) {
-        if (named.isEmpty()) {
+    private static void print(Output output, String verb, String title, List<Difference> listed, long total) {
+        if (listed.isEmpty()) {
             return;
         }
         Table table = new Table("KEY", ">DATABASE", title);
-        for (Difference difference : named) {
+        for (Difference difference : listed) {
             table.row(
                     difference.key().isEmpty() ? "(the empty name)" : difference.key(),
                     difference.database() == 0 ? "" : String.valueOf(difference.database()),
@@ -110,9 +110,9 @@ record VerifyFacts(
         }
         output.line("");
         output.lines(table.indented(2));
-        if (all > named.size()) {
+        if (total > listed.size()) {
             output.line(String.format(
-                    Locale.ROOT, "  %,d more %s; --name says how many to name", all - named.size(), what));
+                    Locale.ROOT, "  %,d more %s; --name says how many to name", total - listed.size(), verb));
         }
     }
 }

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Prints a comparison's progress on stderr: one line that is rewritten on a terminal, and one line per second elsewhere. */
 final class VerifyProgressLine implements VerifyListener, AutoCloseable {
-    private static final long MILLIS = 1_000;
+    private static final long MILLIS_PER_SECOND = 1_000;
 
     private final Output output;
     private final boolean terminal = Output.isTerminal(2);
@@ -24,53 +24,54 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
     }
 
     @Override
-    public void onProgress(VerifyProgress now) {
-        if (now.phase() != phase || now.database() != database) {
-            phase = now.phase();
-            database = now.database();
-            phaseStart = now.elapsed();
+    public void onProgress(VerifyProgress progress) {
+        if (progress.phase() != phase || progress.database() != database) {
+            phase = progress.phase();
+            database = progress.database();
+            phaseStart = progress.elapsed();
         }
         if (terminal) {
-            output.rewriteProgress(text(now, now.elapsed().minus(phaseStart)));
+            output.rewriteProgress(text(progress, progress.elapsed().minus(phaseStart)));
             shown = true;
-        } else if (now.elapsed().toSeconds() > lastPrintedSecond) {
-            lastPrintedSecond = now.elapsed().toSeconds();
-            output.progress(text(now, now.elapsed().minus(phaseStart)));
+        } else if (progress.elapsed().toSeconds() > lastPrintedSecond) {
+            lastPrintedSecond = progress.elapsed().toSeconds();
+            output.progress(text(progress, progress.elapsed().minus(phaseStart)));
         }
     }
 
     /** @param inPhase the time spent so far in this phase and database */
-    static String text(VerifyProgress now, Duration inPhase) {
-        String where = now.database() == 0 ? "" : "database " + now.database() + ": ";
-        String what = switch (now.phase()) {
-            case COMPARE -> "compared " + keys(now, inPhase);
-            case EXTRA -> "looked for extra keys among " + keys(now, inPhase);
+    static String text(VerifyProgress progress, Duration inPhase) {
+        String databasePrefix = progress.database() == 0 ? "" : "database " + progress.database() + ": ";
+        String activity = switch (progress.phase()) {
+            case COMPARE -> "compared " + keys(progress, inPhase);
+            case EXTRA -> "looked for extra keys among " + keys(progress, inPhase);
             case SETTLE -> "waiting for what differs to settle";
         };
         return String.format(
                 Locale.ROOT,
                 "%d s  %s%s, %,d differ%s%s",
-                now.elapsed().toSeconds(),
-                where,
-                what,
-                now.differing(),
-                now.unsettled() == 0 ? "" : String.format(Locale.ROOT, ", %,d unsettled", now.unsettled()),
-                now.open() == 0 ? "" : String.format(Locale.ROOT, ", %,d to look at again", now.open()));
+                progress.elapsed().toSeconds(),
+                databasePrefix,
+                activity,
+                progress.differing(),
+                progress.unsettled() == 0 ? "" : String.format(Locale.ROOT, ", %,d unsettled", progress.unsettled()),
+                progress.open() == 0 ? "" : String.format(Locale.ROOT, ", %,d to look at again", progress.open()));
     }
 
-    private static String keys(VerifyProgress now, Duration inPhase) {
+    private static String keys(VerifyProgress progress, Duration inPhase) {
         long millis = inPhase.toMillis();
-        if (millis == 0 || now.keys() == 0) {
-            return String.format(Locale.ROOT, "%,d of about %,d keys", now.keys(), now.total());
+        if (millis == 0 || progress.keys() == 0) {
+            return String.format(Locale.ROOT, "%,d of about %,d keys", progress.keys(), progress.total());
         }
-        long left = Math.max(0, now.total() - now.keys()) * millis / now.keys() / MILLIS;
+        long remainingSeconds =
+                Math.max(0, progress.total() - progress.keys()) * millis / progress.keys() / MILLIS_PER_SECOND;
         return String.format(
                 Locale.ROOT,
                 "%,d of about %,d keys, %,d/s, %d s left",
-                now.keys(),
-                now.total(),
-                now.keys() * MILLIS / millis,
-                left);
+                progress.keys(),
+                progress.total(),
+                progress.keys() * MILLIS_PER_SECOND / millis,
+                remainingSeconds);
     }
 
     /** Clears the progress line. */

@@ -6,12 +6,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The JSON result of a copy drill. Times count from the start of the first copier.
+ * The JSON result of a copy drill: a fault-injection test that kills {@code sync} processes and servers, and then compares source and
+ * target. Times count from the start of the first process.
  *
  * @param verdict VALID, INVALID or UNKNOWN
  * @param reasons why the verdict is not VALID
  * @param command the command line that repeats the drill
- * @param killsInFullCopy how many copiers were killed while a snapshot was being copied
+ * @param members how many processes shared the copy
+ * @param killsInFullCopy how many processes were killed while a snapshot was being copied
  * @param caughtUpMillis from the writer's pause after the faults until the copy was in sync; -1 if it never was
  */
 record CopyFacts(
@@ -36,10 +38,10 @@ record CopyFacts(
         long targetDistanceMillis,
         @Nullable CutOverFacts cutOver) {
 
-    /** As {@link CopyResult.Judged}. */
+    /** The result of one check: its name ({@code judge}), how many items it checked ({@code judged}), and how many violations it found. */
     record JudgedFacts(String judge, String label, long judged, long found, List<String> evidence) {}
 
-    /** As {@link CopyResult.CutOver}. */
+    /** The final switch to the target. {@code downMillis} is the downtime; -1 if the switch did not happen. */
     record CutOverFacts(boolean done, boolean sourcePauses, long tookMillis, long downMillis, List<String> steps) {}
 
     /**
@@ -69,32 +71,32 @@ record CopyFacts(
                 result.figures().caughtUpMillis(),
                 result.struck().stream().map(CopyFacts::fault).toList(),
                 result.findings().stream()
-                        .map(one ->
-                                new JudgedFacts(one.judge(), one.label(), one.judged(), one.found(), one.evidence()))
+                        .map(check -> new JudgedFacts(
+                                check.judge(), check.label(), check.judged(), check.found(), check.evidence()))
                         .toList(),
                 result.distances().source().toMillis(),
                 result.distances().target().toMillis(),
                 cutOver(result.cutOver()));
     }
 
-    private static @Nullable CutOverFacts cutOver(CopyResult.@Nullable CutOver one) {
-        return one == null
+    private static @Nullable CutOverFacts cutOver(CopyResult.@Nullable CutOver cutOver) {
+        return cutOver == null
                 ? null
                 : new CutOverFacts(
-                        one.done(),
-                        one.sourcePauses(),
-                        one.took().toMillis(),
-                        one.done() ? one.down().toMillis() : -1,
-                        one.steps());
+                        cutOver.done(),
+                        cutOver.sourcePauses(),
+                        cutOver.took().toMillis(),
+                        cutOver.done() ? cutOver.down().toMillis() : -1,
+                        cutOver.steps());
     }
 
-    private static FaultFacts fault(CopyResult.Struck one) {
+    private static FaultFacts fault(CopyResult.Struck injected) {
         return new FaultFacts(
-                one.fault().id(),
-                one.victim(),
-                one.phase().name(),
-                DrillFacts.millis(one.fromNanos()),
-                DrillFacts.millis(one.healedNanos()),
-                DrillFacts.millis(one.wholeNanos()));
+                injected.fault().id(),
+                injected.victim(),
+                injected.phase().name(),
+                DrillFacts.millis(injected.fromNanos()),
+                DrillFacts.millis(injected.healedNanos()),
+                DrillFacts.millis(injected.wholeNanos()));
     }
 }

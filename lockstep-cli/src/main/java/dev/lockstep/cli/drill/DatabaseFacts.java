@@ -10,13 +10,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The JSON result of a database drill. Times of faults count from the first call.
+ * The JSON result of a database drill: a fault-injection test of caches in front of a SQL database. Times of faults count from the first
+ * call.
  *
  * @param verdict of Lockstep's caches together: VALID, INVALID or UNKNOWN
  * @param reasons why the verdict is not VALID
  * @param command the command line that repeats the drill
  * @param load a description of each cache's load
- * @param caches Lockstep's caches, and then the controls
+ * @param caches Lockstep's caches, and then the conventional ones that run for comparison
  */
 record DatabaseFacts(
         int schemaVersion,
@@ -35,15 +36,15 @@ record DatabaseFacts(
         List<OutageFacts> databaseFaults,
         List<PodFacts> podFaults) {
 
-    /** A fault that struck one pod alone. */
+    /** A fault injected into one application process (pod). */
     record PodFacts(String kind, int pod, long fromMillis, long healedMillis) {}
 
     /**
-     * One fault of the database. A time is -1 if the drill ended before it.
+     * One database fault. A time is -1 if the drill ended before it.
      *
      * @param alone whether no other fault postponed {@code dueMillis}
-     * @param dueMillis when the writers of Lockstep's caches should be back on an idle machine
-     * @param backMillis when they were back, by the name of the cache
+     * @param dueMillis when the writers of Lockstep's caches should have recovered on an idle machine
+     * @param backMillis when they recovered, by cache name
      */
     record OutageFacts(
             String kind,
@@ -58,14 +59,14 @@ record DatabaseFacts(
      * The result of one cache.
      *
      * @param control whether the cache runs only for comparison
-     * @param disagreements how often it disagreed with the database, against its promise
-     * @param oldReadsAllowed reads of older values that its promise allows
-     * @param hits the share of its reads that Redis answered, from 0 to 1
-     * @param calmHits the same outside of faults; -1 if there was no such time, as with the next two
-     * @param partMedianMicros how long it held up a transaction, outside of faults
-     * @param readsFromReplica reads whose own load a replica of the database answered
-     * @param oldReadsExcused old values among those that are no disagreement
-     * @param transactionsRefused those that failed after the {@code dueMillis} of a fault
+     * @param disagreements violations of its consistency guarantee, by kind
+     * @param oldReadsAllowed stale reads that its guarantee allows
+     * @param hits the hit ratio, from 0 to 1
+     * @param calmHits the hit ratio outside of faults; -1 if there was no such time, as with the latencies
+     * @param partMedianMicros the latency that it added to a transaction, outside of faults
+     * @param readsFromReplica misses that were loaded from a database replica
+     * @param oldReadsExcused stale values among those that are not violations
+     * @param transactionsRefused transactions that failed after the {@code dueMillis} of a fault
      */
     record CacheFacts(
             String name,
@@ -111,8 +112,8 @@ record DatabaseFacts(
     }
 
     private static OutageFacts outage(DatabaseOutage outage) {
-        Map<String, Long> back = new LinkedHashMap<>();
-        outage.backNanos().forEach((cache, nanos) -> back.put(cache, millis(nanos)));
+        Map<String, Long> recoveredMillis = new LinkedHashMap<>();
+        outage.backNanos().forEach((cache, nanos) -> recoveredMillis.put(cache, millis(nanos)));
         return new OutageFacts(
                 outage.kind().id(),
                 outage.isAlone(),
@@ -120,7 +121,7 @@ record DatabaseFacts(
                 millis(outage.healedNanos()),
                 millis(outage.withoutCacheNanos()),
                 millis(outage.dueNanos()),
-                back);
+                recoveredMillis);
     }
 
     private static long millis(long nanos) {
@@ -130,8 +131,8 @@ record DatabaseFacts(
     private static CacheFacts cache(CacheResult cache) {
         Map<String, Integer> disagreements = new LinkedHashMap<>();
         cache.findings()
-                .forEach(finding ->
-                        disagreements.put(key(finding.what()), finding.found().size()));
+                .forEach(finding -> disagreements.put(
+                        jsonKey(finding.what()), finding.found().size()));
         CacheResult.Figures figures = cache.figures();
         return new CacheFacts(
                 cache.name(),
@@ -160,8 +161,8 @@ record DatabaseFacts(
     }
 
     /** These keys are released, so they stay even if the titles in reports change. */
-    private static String key(Disagreement what) {
-        return switch (what) {
+    private static String jsonKey(Disagreement kind) {
+        return switch (kind) {
             case OLD_READ -> "old reads";
             case LEFT_OLD -> "keys left old";
             case NEVER_COMMITTED -> "reads of what was never committed";

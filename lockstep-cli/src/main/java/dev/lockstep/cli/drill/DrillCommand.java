@@ -26,7 +26,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code lockstep drill}: faults on real servers under load, and a verdict. */
+/**
+ * {@code lockstep drill}: runs a fault-injection test on real servers under load, and prints its verdict. A campaign is a series of drills
+ * with consecutive seeds.
+ */
 @Command(
         name = "drill",
         description = {
@@ -65,8 +68,8 @@ import picocli.CommandLine.Option;
         })
 public final class DrillCommand implements Callable<Integer> {
 
-    /** What the command prints of a drill of any kind: the table and the command line that repeats it, or the facts as JSON. */
-    private record Finished(Verdict verdict, String table, String command, Object facts) {}
+    /** The output of a drill of any kind: a table and the command line that repeats it, or a JSON object. */
+    private record DrillOutput(Verdict verdict, String table, String command, Object json) {}
 
     @Mixin
     private final DrillOptions options = new DrillOptions();
@@ -91,7 +94,7 @@ public final class DrillCommand implements Callable<Integer> {
             paramLabel = "N",
             description = "Run N drills with consecutive seeds. Those whose results are in --out already are left out.",
             order = 21)
-    private @Nullable Integer campaign;
+    private @Nullable Integer campaignSize;
 
     @Option(
             names = "--out",
@@ -106,18 +109,18 @@ public final class DrillCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        Callable<ExitCode> task = common.checked(() -> plan(output));
+        Callable<ExitCode> task = common.validate(() -> plan(output));
         return StopSignal.run(ExitCode.INTERRUPTED, task);
     }
 
     private Callable<ExitCode> plan(Output output) {
         DrillProgress progress = new DrillProgress(output);
-        if (campaign != null) {
-            Campaign plan = planCampaign(campaign, progress);
+        if (campaignSize != null) {
+            Campaign plan = planCampaign(campaignSize, progress);
             checkPicture();
             return () -> runCampaign(plan, output);
         }
-        Callable<Finished> drill = planDrill(progress);
+        Callable<DrillOutput> drill = planDrill(progress);
         checkPicture();
         checkFolder("report", report);
         if (picture != null) {
@@ -128,25 +131,25 @@ public final class DrillCommand implements Callable<Integer> {
 
     private Campaign planCampaign(int count, DrillProgress progress) {
         return switch (options.workload()) {
-            case CLIENT -> new Campaign(options.settings(true), count, out, progress);
+            case CLIENT -> new Campaign(options.clientSettings(true), count, out, progress);
             case SYNC -> new Campaign(options.copySettings(), count, out, progress);
             case DATABASE -> new Campaign(options.databaseSettings(), count, out, progress);
         };
     }
 
-    private Callable<Finished> planDrill(DrillProgress progress) {
+    private Callable<DrillOutput> planDrill(DrillProgress progress) {
         return switch (options.workload()) {
             case CLIENT -> {
-                Drill drill = new Drill(options.settings(false)).listener(progress);
-                yield () -> write(drill.run());
+                Drill drill = new Drill(options.clientSettings(false)).listener(progress);
+                yield () -> writeReport(drill.run());
             }
             case SYNC -> {
                 CopyDrill drill = new CopyDrill(options.copySettings()).listener(progress);
-                yield () -> write(drill.run());
+                yield () -> writeReport(drill.run());
             }
             case DATABASE -> {
                 DatabaseDrill drill = new DatabaseDrill(options.databaseSettings()).listener(progress);
-                yield () -> write(drill.run());
+                yield () -> writeReport(drill.run());
             }
         };
     }
@@ -158,45 +161,46 @@ public final class DrillCommand implements Callable<Integer> {
             throw new IllegalArgumentException("--picture means nothing with --workload " + workload.id()
                     + "; the report has a picture of its own");
         }
-        if (picture != null && campaign != null) {
+        if (picture != null && campaignSize != null) {
             throw new IllegalArgumentException(
                     "--picture means nothing with --campaign; run the one drill that it shall show");
         }
     }
 
-    private static void checkFolder(String what, Path file) {
+    private static void checkFolder(String optionName, Path file) {
         Path folder = file.toAbsolutePath().getParent();
         if (folder == null || !Files.isWritable(folder)) {
-            throw new IllegalArgumentException("The " + what + " cannot be written to " + file
-                    + ": its folder does not exist or is not yours; name another file with --" + what);
+            throw new IllegalArgumentException("The " + optionName + " cannot be written to " + file
+                    + ": its folder does not exist or is not yours; name another file with --" + optionName);
         }
     }
 
-    private Finished write(DrillResult result) {
+    private DrillOutput writeReport(DrillResult result) {
         Report.write(result, report);
         if (picture != null) {
             DrillPicture.write(result, picture);
         }
-        return new Finished(
+        return new DrillOutput(
                 result.verdict(),
                 VerdictTable.text(result),
                 result.settings().command(),
                 DrillFacts.of(result, report));
     }
 
-    private Finished write(CopyResult result) {
+    private DrillOutput writeReport(CopyResult result) {
         CopyReport.write(result, report);
-        return new Finished(result.verdict(), result.text(), result.settings().command(), CopyFacts.of(result, report));
+        return new DrillOutput(
+                result.verdict(), result.text(), result.settings().command(), CopyFacts.of(result, report));
     }
 
-    private Finished write(DatabaseResult result) {
+    private DrillOutput writeReport(DatabaseResult result) {
         DatabaseReport.write(result, report);
-        return new Finished(
+        return new DrillOutput(
                 result.verdict(), result.text(), result.settings().command(), DatabaseFacts.of(result, report));
     }
 
-    private ExitCode print(Finished drill, Output output) {
-        output.result(drill.facts(), stdout -> {
+    private ExitCode print(DrillOutput drill, Output output) {
+        output.result(drill.json(), stdout -> {
             stdout.text("\n" + drill.table());
             stdout.line("\nReport: " + report.toAbsolutePath().toUri());
             if (picture != null) {

@@ -15,11 +15,12 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The JSON result of a client drill. Times of faults count from the first call.
+ * The JSON result of a client drill: a fault-injection test that checks each client's guarantees ("promises"). Times of faults count from
+ * the first call.
  *
- * @param verdict of the client that the drill is about: VALID, INVALID or UNKNOWN
+ * @param verdict of the client under test: VALID, INVALID or UNKNOWN
  * @param command the command line that repeats the drill
- * @param endpoint the model of the address; null unless the topology is endpoint
+ * @param endpoint the simulated managed service or proxy; null unless the topology is endpoint
  */
 record DrillFacts(
         int schemaVersion,
@@ -74,7 +75,7 @@ record DrillFacts(
     /** How long successful calls took, and the longest time in which none succeeded. */
     record TimeFacts(long medianMicros, long p99Micros, long longestMillis, long stallMillis) {}
 
-    /** The results of a campaign. */
+    /** The results of a series of drills. */
     record CampaignFacts(int schemaVersion, String folder, List<Campaign.Entry> drills) {}
 
     static DrillFacts of(DrillResult result, Path report) {
@@ -107,9 +108,9 @@ record DrillFacts(
         Map<String, Integer> violations = new LinkedHashMap<>();
         client.findings()
                 .forEach(finding -> violations.put(
-                        key(finding.anomaly()), finding.violations().size()));
+                        jsonKey(finding.anomaly()), finding.violations().size()));
         Map<String, Long> judged = new LinkedHashMap<>();
-        client.findings().forEach(finding -> judged.put(key(finding.anomaly()), finding.judged()));
+        client.findings().forEach(finding -> judged.put(jsonKey(finding.anomaly()), finding.judged()));
         Figures figures = client.figures();
         return new ClientFacts(
                 client.name(),
@@ -142,7 +143,7 @@ record DrillFacts(
     }
 
     /** These keys are released, so they stay even if the titles in reports change. */
-    private static String key(Anomaly anomaly) {
+    private static String jsonKey(Anomaly anomaly) {
         return switch (anomaly) {
             case OWN_WRITE_NOT_READ -> "own write not read";
             case READ_WENT_BACK -> "read went back in time";

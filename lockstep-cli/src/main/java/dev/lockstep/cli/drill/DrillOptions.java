@@ -17,14 +17,17 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options that make a drill's settings. An option that is not given keeps the default of the settings. */
+/**
+ * The options of {@code lockstep drill} (a fault-injection test), and their conversion to settings. An option that is not given keeps the
+ * settings' default.
+ */
 final class DrillOptions {
 
-    private static final String POSTGRESQL = "/postgres-linux-x86_64.txz";
+    private static final String POSTGRESQL_RESOURCE = "/postgres-linux-x86_64.txz";
 
-    /** What a drill is about. */
+    /** What a drill tests. */
     enum Workload {
-        /** The promises of the client, by {@link DrillOptions#settings}. */
+        /** The promises of the client, by {@link DrillOptions#clientSettings}. */
         CLIENT,
         /** Whether a copy stays equal, by {@link DrillOptions#copySettings}. */
         SYNC,
@@ -224,14 +227,14 @@ final class DrillOptions {
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for caches. */
     DatabaseDrillSettings databaseSettings() {
-        refuseSyncOptions();
-        refuse("--demo", demo ? true : null, "leave it out");
+        rejectSyncOptions();
+        rejectIfSet("--demo", demo ? true : null, "leave it out");
         String advice = "the load is fixed, and the report says what it is";
-        refuse("--endpoint", endpoint, "leave it out");
-        refuse("--rate", rate, advice);
-        refuse("--threads", threads, advice);
-        refuse("--timeout", timeout, advice);
-        DrillSettings.Topology kind = servers();
+        rejectIfSet("--endpoint", endpoint, "leave it out");
+        rejectIfSet("--rate", rate, advice);
+        rejectIfSet("--threads", threads, advice);
+        rejectIfSet("--timeout", timeout, advice);
+        DrillSettings.Topology kind = parseTopology();
         DatabaseDrillSettings settings = DatabaseDrillSettings.random(kind, seed == null ? 1 : seed)
                 .withServerBin(serverBin)
                 .withDatabase(database());
@@ -245,7 +248,7 @@ final class DrillOptions {
                     "--database-bin needs a JDBC driver, which does not come along because of its licence;"
                             + " add --database-driver with the jar of mariadb-java-client or mysql-connector-j");
         }
-        if (databaseBin == null && DrillOptions.class.getResource(POSTGRESQL) == null) {
+        if (databaseBin == null && DrillOptions.class.getResource(POSTGRESQL_RESOURCE) == null) {
             throw new IllegalArgumentException("--workload database needs PostgreSQL, which this package leaves out;"
                     + " run it with the complete command: java -jar lockstep.jar drill --workload database");
         }
@@ -253,53 +256,53 @@ final class DrillOptions {
                 databaseFaults == null
                         ? (follow ? DatabaseSetup.FOLLOWED : DatabaseSetup.USUAL).faults()
                         : DatabaseFault.parse(databaseFaults),
-                file("--database-bin", databaseBin),
-                file("--database-driver", databaseDriver),
-                file("--pgpool-bin", pgpoolBin),
-                file("--older-release", olderRelease),
+                requireFile("--database-bin", databaseBin),
+                requireFile("--database-driver", databaseDriver),
+                requireFile("--pgpool-bin", pgpoolBin),
+                requireFile("--older-release", olderRelease),
                 !noControls,
                 follow);
     }
 
-    private static @Nullable Path file(String option, @Nullable Path file) {
+    private static @Nullable Path requireFile(String option, @Nullable Path file) {
         if (file != null && !Files.isRegularFile(file)) {
             throw new IllegalArgumentException(option + " needs a file, and " + file + " is none; check the path");
         }
         return file;
     }
 
-    private void refuseDatabaseOptions() {
+    private void rejectDatabaseOptions() {
         String advice = "use --workload " + Workload.DATABASE.id();
-        refuse("--database-faults", databaseFaults, advice);
-        refuse("--database-bin", databaseBin, advice);
-        refuse("--database-driver", databaseDriver, advice);
-        refuse("--pgpool-bin", pgpoolBin, advice);
-        refuse("--older-release", olderRelease, advice);
-        refuse("--no-controls", noControls ? true : null, advice);
-        refuse("--follow", follow ? true : null, advice);
+        rejectIfSet("--database-faults", databaseFaults, advice);
+        rejectIfSet("--database-bin", databaseBin, advice);
+        rejectIfSet("--database-driver", databaseDriver, advice);
+        rejectIfSet("--pgpool-bin", pgpoolBin, advice);
+        rejectIfSet("--older-release", olderRelease, advice);
+        rejectIfSet("--no-controls", noControls ? true : null, advice);
+        rejectIfSet("--follow", follow ? true : null, advice);
     }
 
-    private DrillSettings.Topology servers() {
+    private DrillSettings.Topology parseTopology() {
         return DrillSettings.Topology.parse(topology == null ? "sentinel" : topology);
     }
 
-    private void refuseSyncOptions() {
+    private void rejectSyncOptions() {
         String advice = workload() == Workload.CLIENT ? "add --workload " + Workload.SYNC.id() : "leave it out";
-        refuse("--source", source, advice);
-        refuse("--target", target, advice);
-        refuse("--members", members, advice);
-        refuse("--keys", keys, advice);
-        refuse("--without-psync", withoutPsync, advice);
+        rejectIfSet("--source", source, advice);
+        rejectIfSet("--target", target, advice);
+        rejectIfSet("--members", members, advice);
+        rejectIfSet("--keys", keys, advice);
+        rejectIfSet("--without-psync", withoutPsync, advice);
     }
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for a copy. */
     CopyDrillSettings copySettings() {
-        refuseDatabaseOptions();
-        refuse("--demo", demo ? true : null, "leave it out");
-        refuse("--topology", topology, "use --source and --target");
-        refuse("--endpoint", endpoint, "leave it out");
-        refuse("--threads", threads, "one thread writes");
-        refuse("--timeout", timeout, "leave it out");
+        rejectDatabaseOptions();
+        rejectIfSet("--demo", demo ? true : null, "leave it out");
+        rejectIfSet("--topology", topology, "use --source and --target");
+        rejectIfSet("--endpoint", endpoint, "leave it out");
+        rejectIfSet("--threads", threads, "one thread writes");
+        rejectIfSet("--timeout", timeout, "leave it out");
         CopyDrillSettings settings = CopyDrillSettings.random(seed == null ? 1 : seed);
         if (faults != null) {
             settings = settings.withFaults(CopyFault.parse(faults));
@@ -318,22 +321,22 @@ final class DrillOptions {
         return id == null ? null : CopyDrillSettings.Kind.parse(id);
     }
 
-    private void refuse(String option, @Nullable Object value, String advice) {
+    private void rejectIfSet(String option, @Nullable Object value, String advice) {
         if (value != null) {
             throw new IllegalArgumentException(option + " means nothing with --workload " + workload + "; " + advice);
         }
     }
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has a meaning only for a copy. */
-    DrillSettings settings(boolean isCampaign) {
-        refuseDatabaseOptions();
-        refuseSyncOptions();
-        DrillSettings.Topology kind = servers();
-        boolean story = !isCampaign && seed == null && duration == null && faults == null;
+    DrillSettings clientSettings(boolean isCampaign) {
+        rejectDatabaseOptions();
+        rejectSyncOptions();
+        DrillSettings.Topology kind = parseTopology();
+        boolean fixedScenario = !isCampaign && seed == null && duration == null && faults == null;
         DrillSettings settings =
-                story ? DrillSettings.story(kind) : DrillSettings.random(kind, seed == null ? 1 : seed);
+                fixedScenario ? DrillSettings.story(kind) : DrillSettings.random(kind, seed == null ? 1 : seed);
         if (demo) {
-            if (!story || kind != DrillSettings.Topology.SENTINEL) {
+            if (!fixedScenario || kind != DrillSettings.Topology.SENTINEL) {
                 throw new IllegalArgumentException(
                         "--demo has fixed servers and faults; leave out --topology, --seed, --duration, --faults and --campaign");
             }
@@ -355,11 +358,11 @@ final class DrillOptions {
             }
             settings = settings.withFaults(kinds);
         }
-        DrillSettings.Load usual = settings.load();
+        DrillSettings.Load defaultLoad = settings.load();
         return settings.withServerBin(serverBin)
                 .withLoad(new DrillSettings.Load(
-                        threads == null ? usual.threads() : threads,
-                        rate == null ? usual.rate() : rate,
-                        timeout == null ? usual.timeout() : timeout));
+                        threads == null ? defaultLoad.threads() : threads,
+                        rate == null ? defaultLoad.rate() : rate,
+                        timeout == null ? defaultLoad.timeout() : timeout));
     }
 }

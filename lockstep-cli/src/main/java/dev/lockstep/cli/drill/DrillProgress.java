@@ -7,7 +7,7 @@ import java.util.stream.Collectors;
 
 /** Prints a drill's progress on stderr: one line per fault and, on a terminal, a status line below them that is rewritten. */
 final class DrillProgress implements DrillListener {
-    private static final long SECOND = 1_000_000_000;
+    private static final long NANOS_PER_SECOND = 1_000_000_000;
     private static final long SECONDS_BETWEEN_LINES = 10;
 
     private final Output output;
@@ -19,36 +19,36 @@ final class DrillProgress implements DrillListener {
     }
 
     @Override
-    public void onPhase(String what) {
+    public void onPhase(String description) {
         lastPrintedSecond = 0;
-        line(what.substring(0, 1).toUpperCase(Locale.ROOT) + what.substring(1) + " ...");
+        printLine(description.substring(0, 1).toUpperCase(Locale.ROOT) + description.substring(1) + " ...");
     }
 
     @Override
-    public void onFault(long atNanos, String what) {
-        line(String.format(Locale.ROOT, "%5.1f s  %s", (double) atNanos / SECOND, what));
+    public void onFault(long atNanos, String description) {
+        printLine(String.format(Locale.ROOT, "%5.1f s  %s", (double) atNanos / NANOS_PER_SECOND, description));
     }
 
     @Override
-    public void onProgress(Progress now) {
-        String clients = now.clients().stream().map(DrillProgress::text).collect(Collectors.joining("  "));
-        String text = now.atNanos() / SECOND + "/" + now.lengthNanos() / SECOND + " s  "
-                + (now.primaries().size() == 1 ? "primary " : "primaries ")
-                + String.join(" ", now.primaries()) + "  " + clients;
-        status(now.atNanos(), text);
+    public void onProgress(Progress progress) {
+        String clients = progress.clients().stream().map(DrillProgress::text).collect(Collectors.joining("  "));
+        String text = progress.atNanos() / NANOS_PER_SECOND + "/" + progress.lengthNanos() / NANOS_PER_SECOND + " s  "
+                + (progress.primaries().size() == 1 ? "primary " : "primaries ")
+                + String.join(" ", progress.primaries()) + "  " + clients;
+        printStatus(progress.atNanos(), text);
     }
 
     @Override
-    public void onCopy(long atNanos, String how, long writesPerSecond) {
-        status(atNanos, atNanos / SECOND + " s  " + how + "  " + writesPerSecond + " writes/s");
+    public void onCopy(long atNanos, String state, long writesPerSecond) {
+        printStatus(atNanos, atNanos / NANOS_PER_SECOND + " s  " + state + "  " + writesPerSecond + " writes/s");
     }
 
-    private void status(long atNanos, String text) {
+    private void printStatus(long atNanos, String text) {
         if (terminal) {
             output.rewriteProgress(text);
-        } else if (atNanos / SECOND - lastPrintedSecond >= SECONDS_BETWEEN_LINES) {
-            lastPrintedSecond = atNanos / SECOND;
-            line(text);
+        } else if (atNanos / NANOS_PER_SECOND - lastPrintedSecond >= SECONDS_BETWEEN_LINES) {
+            lastPrintedSecond = atNanos / NANOS_PER_SECOND;
+            printLine(text);
         }
     }
 
@@ -57,7 +57,7 @@ final class DrillProgress implements DrillListener {
                 + (calls.callsFailed() == 0 ? "" : " (" + calls.callsFailed() + " failed)");
     }
 
-    private void line(String text) {
+    private void printLine(String text) {
         if (terminal) {
             output.rewriteProgress("");
         }

@@ -108,7 +108,7 @@ public final class UpCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        LocalRedis plan = common.checked(() -> plan(output));
+        LocalRedis plan = common.validate(() -> plan(output));
         return StopSignal.run(ExitCode.OK, () -> run(plan, output));
     }
 
@@ -121,7 +121,7 @@ public final class UpCommand implements Callable<Integer> {
         }
         if (sentinelPassword != null) {
             if (kind == UpKind.CLUSTER) {
-                throw common.misuse("A cluster has no sentinels, so there is no password of theirs");
+                throw common.usageError("A cluster has no sentinels, so there is no password of theirs");
             }
             plan.sentinelPassword(sentinelPassword);
         }
@@ -145,7 +145,7 @@ public final class UpCommand implements Callable<Integer> {
             if (port != null || kind.defaultPortsAreFree(size())) {
                 throw e;
             }
-            kind.takeFreePorts(plan, size(), output); // another process took a default port after the check
+            kind.useFreePorts(plan, size(), output); // another process took a default port after the check
             return plan.start();
         }
     }

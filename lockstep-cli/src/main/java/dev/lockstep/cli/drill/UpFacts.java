@@ -83,11 +83,11 @@ record UpFacts(
             output.line("  redis-cli   " + redisCli(sentinels.get(0), hasSentinelPassword())
                     + " sentinel get-master-addr-by-name mymaster");
             output.line("              " + primary + "   (the primary, until a failover)");
-            output.line("  Python      " + python());
+            output.line("  Python      " + pythonSentinel());
         }
-        String pasted = uri.equals(maskedUri) ? uri : "<the first line>"; // print passwords only once
-        output.line("  Java        Lockstep.connect(\"" + pasted + "\")");
-        output.line("  status      " + Output.commandName() + " status --watch '" + pasted + "'");
+        String displayedUri = uri.equals(maskedUri) ? uri : "<the first line>"; // print passwords only once
+        output.line("  Java        Lockstep.connect(\"" + displayedUri + "\")");
+        output.line("  status      " + Output.commandName() + " status --watch '" + displayedUri + "'");
         output.line("");
         Table table = new Table("SERVER", "ROLE", "OF", "ADDRESS", ">PID");
         for (List<Server> servers : List.of(dataNodes, sentinels)) {
@@ -115,8 +115,8 @@ record UpFacts(
         return maskedUri.contains("sentinelPassword=");
     }
 
-    private String redisCli(Server to, boolean secret) {
-        return "redis-cli " + (isCluster() ? "-c " : "") + "-p " + to.port() + (secret ? " --askpass" : "")
+    private String redisCli(Server to, boolean needsPassword) {
+        return "redis-cli " + (isCluster() ? "-c " : "") + "-p " + to.port() + (needsPassword ? " --askpass" : "")
                 + (caFile == null ? "" : " --tls --cacert " + RedisCli.quoted(caFile));
     }
 
@@ -128,7 +128,7 @@ record UpFacts(
     }
 
     /** Follows the example in redis-py's documentation. */
-    private String python() {
+    private String pythonSentinel() {
         StringJoiner addresses = new StringJoiner(", ", "Sentinel([", "]");
         sentinels.forEach(sentinel -> addresses.add("(\"" + sentinel.host() + "\", " + sentinel.port() + ")"));
         StringBuilder text = new StringBuilder(addresses.toString());

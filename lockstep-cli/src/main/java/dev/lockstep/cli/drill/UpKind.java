@@ -20,11 +20,11 @@ enum UpKind {
 
     static final int DEFAULT_PORT = 6379;
     static final int DEFAULT_SENTINEL_PORT = 26379;
-    private static final int LAST_PORT = 65_535;
+    private static final int MAX_PORT = 65_535;
     static final int DEFAULT_CLUSTER_PORT = 7000;
     private static final int DEFAULT_SENTINELS = 3;
     private static final int DEFAULT_SHARDS = 3;
-    private static final int DEFAULT_REPLICAS_OF_A_SHARD = 1;
+    private static final int DEFAULT_REPLICAS_PER_SHARD = 1;
 
     /** The numbers of servers to start; null means the default. */
     record Size(
@@ -50,31 +50,32 @@ enum UpKind {
         if (size.sentinels() != null) {
             plan.sentinels(size.sentinels()).quorum(size.sentinels() / 2 + 1);
         }
-        int ports = ports(size);
+        int portCount = portCount(size);
         if (port != null) {
-            if (port > LAST_PORT - ports + 1) {
-                throw new IllegalArgumentException(
-                        "--port must be at most " + (LAST_PORT - ports + 1) + " for " + ports + " ports; got " + port);
+            if (port > MAX_PORT - portCount + 1) {
+                throw new IllegalArgumentException("--port must be at most " + (MAX_PORT - portCount + 1) + " for "
+                        + portCount + " ports; got " + port);
             }
             plan.port(port);
         } else if (defaultPortsAreFree(size)) {
             plan.port(defaultPort());
         } else {
-            takeFreePorts(plan, size, output);
+            useFreePorts(plan, size, output);
         }
         return plan;
     }
 
     boolean defaultPortsAreFree(Size size) {
         int first = defaultPort();
-        return IntStream.range(first, first + ports(size)).allMatch(UpKind::isFree);
+        return IntStream.range(first, first + portCount(size)).allMatch(UpKind::isFree);
     }
 
-    void takeFreePorts(LocalRedis plan, Size size, Output output) {
+    void useFreePorts(LocalRedis plan, Size size, Output output) {
         int first = defaultPort();
-        int ports = ports(size);
-        String which =
-                ports == 1 ? "Port " + first + " is" : "Of ports " + first + " to " + (first + ports - 1) + " one is";
+        int portCount = portCount(size);
+        String which = portCount == 1
+                ? "Port " + first + " is"
+                : "Of ports " + first + " to " + (first + portCount - 1) + " one is";
         output.progress(which + " in use; taking free ports instead.");
         plan.port(0);
     }
@@ -101,13 +102,13 @@ enum UpKind {
     }
 
     /** How many consecutive ports the deployment needs. */
-    private int ports(Size size) {
+    private int portCount(Size size) {
         return switch (this) {
             case STANDALONE -> 1;
             case SENTINEL -> Objects.requireNonNullElse(size.sentinels(), DEFAULT_SENTINELS);
             case CLUSTER ->
                 Objects.requireNonNullElse(size.shards(), DEFAULT_SHARDS)
-                        * (1 + Objects.requireNonNullElse(size.replicas(), DEFAULT_REPLICAS_OF_A_SHARD));
+                        * (1 + Objects.requireNonNullElse(size.replicas(), DEFAULT_REPLICAS_PER_SHARD));
         };
     }
 

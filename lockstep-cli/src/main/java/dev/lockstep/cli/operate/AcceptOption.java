@@ -1,7 +1,7 @@
 package dev.lockstep.cli.operate;
 
-import dev.lockstep.cli.shared.TypedDuration;
-import dev.lockstep.cli.shared.TypedTime;
+import dev.lockstep.cli.shared.DurationConverter;
+import dev.lockstep.cli.shared.TimeParser;
 import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Doctor;
@@ -21,13 +21,17 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
 
-/** The option that accepts findings. */
+/**
+ * The {@code --accept} option of {@code doctor} and {@code watch}, which suppresses a known finding, optionally for one deployment or
+ * server, or until a date.
+ */
 final class AcceptOption {
 
     private static final String EXAMPLE =
             "such as shop=empty-restart, or 'replica-down at 10.0.0.3:6379 until 2027-01-15'";
 
-    private static final Pattern FORM =
+    /** Groups: 1 name, 2 code, 3 server, 4 "until" or "for", 5 date or duration. */
+    private static final Pattern SYNTAX =
             Pattern.compile("(?is)(?:(.+?)\\s*=\\s*)?([a-z_-]+)(?:\\s+at\\s+(.+?))?(?:\\s+(until|for)\\s+(.+))?");
 
     @Option(
@@ -40,33 +44,36 @@ final class AcceptOption {
     private List<String> texts = new ArrayList<>();
 
     /** @throws IllegalArgumentException if a value is malformed, or has an unknown code */
-    List<Acceptance> read() {
+    List<Acceptance> parseAll() {
         return texts.stream().map(text -> parse(text, Instant.now())).toList();
     }
 
     /** @param names the names of all deployments and backups that the command examines */
     AcceptedFindings newFilter(List<String> names) {
-        List<Acceptance> all = read();
+        List<Acceptance> all = parseAll();
         all.forEach(each -> each.requireAmong(names));
         return new AcceptedFindings(all, Instant.now());
     }
 
     static Acceptance parse(String text, Instant now) {
-        Matcher parts = FORM.matcher(text.strip());
+        Matcher parts = SYNTAX.matcher(text.strip());
         if (!parts.matches()) { // the text may be a URI with its password
             throw new IllegalArgumentException(
                     "--accept has another form than [NAME=]CODE [at SERVER] [until DATE], " + EXAMPLE);
         }
-        String code = code(parts.group(2).toLowerCase(Locale.ROOT).replace('_', '-'));
+        String code = requireKnownCode(parts.group(2).toLowerCase(Locale.ROOT).replace('_', '-'));
         try {
             if ("for".equalsIgnoreCase(parts.group(4))) {
-                Instant end =
-                        now.plus(new TypedDuration().convert(parts.group(5))).truncatedTo(ChronoUnit.SECONDS);
+                Instant end = now.plus(new DurationConverter().convert(parts.group(5)))
+                        .truncatedTo(ChronoUnit.SECONDS);
                 throw new IllegalArgumentException("--accept " + code
                         + " has 'for', which would begin anew at each start. Write 'until " + end + "'");
             }
             return new Acceptance(
-                    parts.group(1), code, parts.group(3), parts.group(5) == null ? null : end(parts.group(5), now));
+                    parts.group(1),
+                    code,
+                    parts.group(3),
+                    parts.group(5) == null ? null : parseExpiry(parts.group(5), now));
         } catch (TypeConversionException | DateTimeException e) {
             throw new IllegalArgumentException(
                     "--accept " + code
@@ -76,23 +83,23 @@ final class AcceptOption {
     }
 
     /** A day without a time lasts to its end, in UTC. */
-    private static Instant end(String text, Instant now) {
+    private static Instant parseExpiry(String text, Instant now) {
         return text.matches("\\d{4}-\\d\\d-\\d\\d")
                 ? LocalDate.parse(text).plusDays(1).atStartOfDay(ZoneOffset.UTC).toInstant()
-                : TypedTime.parse(text, now);
+                : TimeParser.parse(text, now);
     }
 
-    private static String code(String typed) {
+    private static String requireKnownCode(String code) {
         List<String> known = Stream.of(Doctor.codes(), BackupReport.CODES, Watch.codes())
                 .flatMap(List::stream)
                 .toList();
-        if (!known.contains(typed)) {
-            List<String> near = Spelling.nearest(typed, known);
-            throw new IllegalArgumentException("--accept has the unknown code " + typed + ". "
-                    + (near.isEmpty()
+        if (!known.contains(code)) {
+            List<String> suggestions = Spelling.nearest(code, known);
+            throw new IllegalArgumentException("--accept has the unknown code " + code + ". "
+                    + (suggestions.isEmpty()
                             ? "Expected the code of a finding, " + EXAMPLE
-                            : "Did you mean " + String.join(" or ", near) + "?"));
+                            : "Did you mean " + String.join(" or ", suggestions) + "?"));
         }
-        return typed;
+        return code;
     }
 }

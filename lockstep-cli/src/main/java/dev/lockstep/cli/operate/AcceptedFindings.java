@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import org.jline.utils.AttributedString;
 import org.jspecify.annotations.Nullable;
 
-/** Takes the accepted findings out of the doctor's reports, and collects them. */
+/** Removes the findings suppressed by {@code --accept} from the reports of {@code doctor}, and collects them for a separate list. */
 final class AcceptedFindings {
 
     /** @param name the name of the deployment or the backup */
@@ -20,14 +20,14 @@ final class AcceptedFindings {
 
     private final List<Acceptance> acceptances;
     private final Instant now;
-    private final List<Entry> all = new ArrayList<>();
+    private final List<Entry> accepted = new ArrayList<>();
 
     AcceptedFindings(List<Acceptance> acceptances, Instant now) {
         this.acceptances = acceptances;
         this.now = now;
     }
 
-    Report without(String name, Report report) {
+    Report filter(String name, Report report) {
         return new Report(
                 report.deployment(),
                 report.servers(),
@@ -36,7 +36,7 @@ final class AcceptedFindings {
                 report.unkeptPromises());
     }
 
-    BackupReport without(String name, BackupReport report) {
+    BackupReport filter(String name, BackupReport report) {
         return report.withFindings(notAccepted(name, report.findings()));
     }
 
@@ -45,23 +45,24 @@ final class AcceptedFindings {
         for (Finding finding : findings) {
             Acceptance.of(acceptances, name, finding, now)
                     .ifPresentOrElse(
-                            each -> all.add(new Entry(name, finding, each.until())), () -> notAccepted.add(finding));
+                            each -> accepted.add(new Entry(name, finding, each.until())),
+                            () -> notAccepted.add(finding));
         }
         return notAccepted;
     }
 
-    List<Entry> all() {
-        return List.copyOf(all);
+    List<Entry> accepted() {
+        return List.copyOf(accepted);
     }
 
     /** A heading and one line for each accepted finding; empty if nothing was accepted. */
     List<AttributedString> lines() {
-        Stream<String> entries = all.stream()
+        Stream<String> entries = accepted.stream()
                 .map(each -> "  "
                         + ShellText.remark(each.name + ": " + each.finding.code() + " at " + each.finding.where()
                                 + (each.until == null ? "" : ", until " + each.until) + ": "
                                 + each.finding.seen().replace('\n', ' ')));
-        return all.isEmpty()
+        return accepted.isEmpty()
                 ? List.of()
                 : Stream.concat(Stream.of("Accepted:"), entries)
                         .map(AttributedString::new)

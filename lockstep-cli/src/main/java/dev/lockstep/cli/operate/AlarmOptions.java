@@ -40,7 +40,7 @@ final class AlarmOptions {
             paramLabel = "LEVEL",
             description = "The least severity that raises an alarm: note, warn or error. Default: warn.",
             order = 12)
-    private Severity least = Severity.WARN;
+    private Severity minSeverity = Severity.WARN;
 
     @Option(
             names = "--test-alarm",
@@ -64,6 +64,6 @@ final class AlarmOptions {
             settings.alarmUrl(url);
         }
         services.forEach(service -> settings.alarm(service, System.getenv()));
-        return settings.alarmOn(least);
+        return settings.alarmOn(minSeverity);
     }
 }

@@ -76,10 +76,11 @@ record DeploymentStatus(
     /**
      * One data node as it was last observed.
      *
+     * @param history its replication ID
      * @param link a replica's link to its primary: up, down or syncing (a full copy is running)
-     * @param lagBytes how much of its primary's stream a replica lacks; null if their histories differ
+     * @param lagBytes how much of its primary's stream a replica lacks; null if their replication IDs differ
      * @param lagSeconds the time since a replica's last acknowledgement to its primary
-     * @param hidden whether it is known only by an address that cannot be reached, and nothing says that it is down
+     * @param hidden whether it is known only by an unreachable address, with no sign that it is down
      */
     record NodeStatus(
             String address,
@@ -140,7 +141,7 @@ record DeploymentStatus(
                 deployment.mode().name().toLowerCase(Locale.ROOT),
                 topology.version(),
                 SLOTS - count(uncovered),
-                texts(uncovered),
+                formatRanges(uncovered),
                 topology.shards().stream()
                         .map(shard -> shard(deployment, shard))
                         .toList(),
@@ -186,7 +187,7 @@ record DeploymentStatus(
         return slots.stream().mapToInt(SlotRange::size).sum();
     }
 
-    private static List<String> texts(List<SlotRange> slots) {
+    private static List<String> formatRanges(List<SlotRange> slots) {
         return slots.stream().map(SlotRange::brief).toList();
     }
 
@@ -194,7 +195,7 @@ record DeploymentStatus(
         Node primary = shard.primary();
         return new ShardStatus(
                 shard.name(),
-                texts(shard.slots()),
+                formatRanges(shard.slots()),
                 count(shard.slots()),
                 shard.epoch(),
                 primary == null ? null : node(primary, null, false),
@@ -223,11 +224,11 @@ record DeploymentStatus(
                 .orElseGet(() -> node(
                         node,
                         primary,
-                        deployment.mode() != Deployment.Mode.STANDALONE && isUnreachableButInStep(shard, node)));
+                        deployment.mode() != Deployment.Mode.STANDALONE && isUnreachableButInSync(shard, node)));
     }
 
-    /** Whether this process cannot reach a replica that its primary reports as in step. Such a replica is not shown as down. */
-    private static boolean isUnreachableButInStep(Shard shard, Node node) {
+    /** Whether this process cannot reach a replica that its primary reports as in sync. Such a replica is not shown as down. */
+    private static boolean isUnreachableButInSync(Shard shard, Node node) {
         return !node.reachable() && node.isAsked() && node.info() == null && shard.hasInStep(node);
     }
 

@@ -69,10 +69,10 @@ public final class DoctorCommand implements Callable<Integer> {
             description =
                     "Also show the last sound moment of this backup, and warn if it is old or there is none. May be repeated.",
             order = 5)
-    private List<Path> folders = new ArrayList<>();
+    private List<Path> backupFolders = new ArrayList<>();
 
     @Mixin
-    private final BackupAge backupAge = new BackupAge();
+    private final BackupAgeOption backupAge = new BackupAgeOption();
 
     @Mixin
     private final AcceptOption accept = new AcceptOption();
@@ -85,25 +85,25 @@ public final class DoctorCommand implements Callable<Integer> {
         Output output = common.output();
         List<String> names = Stream.concat(
                         deployments.stream().map(NamedDeployment::name),
-                        folders.stream().map(Path::toString))
+                        backupFolders.stream().map(Path::toString))
                 .toList();
-        AcceptedFindings accepted = common.checked(() -> accept.newFilter(names));
+        AcceptedFindings accepted = common.validate(() -> accept.newFilter(names));
         return StopSignal.run(ExitCode.INTERRUPTED, () -> run(output, accepted));
     }
 
     private ExitCode run(Output output, AcceptedFindings accepted) {
         List<Report> reports = new ArrayList<>();
         for (NamedDeployment each : deployments) {
-            Report report = accepted.without(each.name, Doctor.examine(each.deployment));
+            Report report = accepted.filter(each.name, Doctor.examine(each.deployment));
             reports.add(report);
             if (!output.isJson()) {
                 output.lines(DoctorText.lines(report));
             }
         }
-        List<BackupReport> backups = folders.stream()
-                .map(folder -> accepted.without(folder.toString(), backupAge.examine(folder)))
+        List<BackupReport> backups = backupFolders.stream()
+                .map(folder -> accepted.filter(folder.toString(), backupAge.examine(folder)))
                 .toList();
-        output.result(new Facts(1, reports, backups, accepted.all()), stdout -> {
+        output.result(new Facts(1, reports, backups, accepted.accepted()), stdout -> {
             backups.forEach(backup -> stdout.lines(DoctorText.lines(backup)));
             stdout.lines(accepted.lines());
         });

@@ -24,7 +24,10 @@ import org.jline.utils.AttributedString;
 import org.jline.utils.AttributedStringBuilder;
 import org.jline.utils.AttributedStyle;
 
-/** A doctor's report as text. Pasted into a shell as a whole, it runs its commands and nothing else. */
+/**
+ * Formats the report of {@code lockstep doctor}. Prose is escaped or commented out by {@link ShellText}, so that pasting the whole report
+ * into a shell runs only its suggested fixes.
+ */
 final class DoctorText {
 
     private static final String MARGIN = "  ";
@@ -36,20 +39,20 @@ final class DoctorText {
         lines.add(Table.styled(ShellText.inert(report.deployment()), BOLD));
         lines.add(new AttributedString(report.servers() + " servers answered: " + count(report, Severity.ERROR, "error")
                 + ", " + count(report, Severity.WARN, "warning") + ", " + count(report, Severity.NOTE, "note")));
-        findings(report.findings(), lines);
-        lines.addAll(limits(report.notChecked(), report.unkeptPromises()));
+        appendFindings(report.findings(), lines);
+        lines.addAll(limitations(report.notChecked(), report.unkeptPromises()));
         lines.add(AttributedString.EMPTY);
         return lines;
     }
 
     static List<AttributedString> lines(BackupReport backup) {
         List<AttributedString> lines = new ArrayList<>(List.of(Table.styled(ShellText.inert(backup.summary()), BOLD)));
-        findings(backup.findings(), lines);
+        appendFindings(backup.findings(), lines);
         lines.add(AttributedString.EMPTY);
         return lines;
     }
 
-    private static void findings(List<Finding> findings, List<AttributedString> lines) {
+    private static void appendFindings(List<Finding> findings, List<AttributedString> lines) {
         for (Finding finding : findings) {
             lines.add(AttributedString.EMPTY);
             lines.add(new AttributedStringBuilder()
@@ -80,28 +83,29 @@ final class DoctorText {
         };
     }
 
-    /** What was not checked, and what the client does not promise. Empty if there is neither. */
-    static List<AttributedString> limits(List<NotChecked> notChecked, Map<Promise, String> unkept) {
+    /** Lists the skipped checks and the client guarantees that this deployment does not support. Empty if there are none. */
+    static List<AttributedString> limitations(List<NotChecked> notChecked, Map<Promise, String> unsupported) {
         List<AttributedString> lines = new ArrayList<>();
-        notChecked(notChecked, lines);
-        if (!unkept.isEmpty()) {
+        appendNotChecked(notChecked, lines);
+        if (!unsupported.isEmpty()) {
             lines.add(AttributedString.EMPTY);
-            Promises.describe(unkept).forEach(text -> lines.add(new AttributedString(ShellText.inert(text))));
+            Promises.describe(unsupported).forEach(text -> lines.add(new AttributedString(ShellText.inert(text))));
         }
         return lines;
     }
 
     /** One line for each server and reason. */
-    private static void notChecked(List<NotChecked> notChecked, List<AttributedString> lines) {
-        Map<String, List<String>> rules = new LinkedHashMap<>();
+    private static void appendNotChecked(List<NotChecked> notChecked, List<AttributedString> lines) {
+        Map<String, List<String>> codesByReason = new LinkedHashMap<>();
         for (NotChecked rule : notChecked) {
-            rules.computeIfAbsent(rule.where() + ": " + rule.why(), why -> new ArrayList<>())
+            codesByReason
+                    .computeIfAbsent(rule.where() + ": " + rule.why(), why -> new ArrayList<>())
                     .add(rule.code());
         }
-        if (!rules.isEmpty()) {
+        if (!codesByReason.isEmpty()) {
             lines.add(AttributedString.EMPTY);
             lines.add(new AttributedString("Not checked:"));
-            rules.forEach((why, codes) -> lines.add(
+            codesByReason.forEach((why, codes) -> lines.add(
                     new AttributedString(MARGIN + ShellText.inert(why + " (" + String.join(", ", codes) + ")"))));
         }
     }

@@ -1,11 +1,11 @@
 package dev.lockstep.cli.operate;
 
 import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Screen;
 import dev.lockstep.cli.shared.StopSignal;
-import dev.lockstep.cli.shared.TypedDuration;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.Snapshot;
@@ -60,9 +60,9 @@ public final class StatusCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "TIME",
             description = "Repeat until Ctrl-C, every second or at the given interval, such as 500ms.",
-            parameterConsumer = TypedDuration.IfOneFollows.class,
+            parameterConsumer = DurationConverter.OptionalValueConsumer.class,
             order = 1)
-    private @Nullable Duration watch;
+    private @Nullable Duration watchInterval;
 
     @Option(
             names = "--fail-on",
@@ -81,7 +81,7 @@ public final class StatusCommand implements Callable<Integer> {
     private @Nullable Path backup;
 
     @Mixin
-    private final BackupAge backupAge = new BackupAge();
+    private final BackupAgeOption backupAge = new BackupAgeOption();
 
     @Mixin
     private final CommonOptions common =
@@ -90,10 +90,10 @@ public final class StatusCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        if (watch != null && failOn != null) {
-            throw common.misuse("--fail-on does not go with --watch, which has no end; leave out one of them");
+        if (watchInterval != null && failOn != null) {
+            throw common.usageError("--fail-on does not go with --watch, which has no end; leave out one of them");
         }
-        return StopSignal.run(watch == null ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(output));
+        return StopSignal.run(watchInterval == null ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(output));
     }
 
     private ExitCode run(Output output) throws InterruptedException {
@@ -104,18 +104,18 @@ public final class StatusCommand implements Callable<Integer> {
                 if (Thread.currentThread().isInterrupted()) {
                     throw e;
                 }
-                if (watch == null || e.kind() != TopologyException.Kind.NO_PRIMARY) {
-                    return withoutPrimary(observation, e, output);
+                if (watchInterval == null || e.kind() != TopologyException.Kind.NO_PRIMARY) {
+                    return showWithoutPrimary(observation, e, output);
                 }
                 // With --watch, keep going: the user may have started the command during a failover.
             }
-            return watch == null ? once(observation, output) : watch(observation, watch, output);
+            return watchInterval == null ? showOnce(observation, output) : watch(observation, watchInterval, output);
         }
     }
 
-    private ExitCode once(Observation observation, Output output) {
+    private ExitCode showOnce(Observation observation, Output output) {
         Snapshot snapshot = observation.settledSnapshot();
-        DeploymentStatus status = of(observation, snapshot);
+        DeploymentStatus status = toStatus(observation, snapshot);
         show(status, output::lines, output);
         if (failOn != null) {
             return failOn.isReached(DeploymentStatus.findings(snapshot, status.backup()))
@@ -127,7 +127,7 @@ public final class StatusCommand implements Callable<Integer> {
         return onlyProxyAnswers ? ExitCode.CANNOT_CONNECT : ExitCode.OK;
     }
 
-    private DeploymentStatus of(Observation observation, Snapshot snapshot) {
+    private DeploymentStatus toStatus(Observation observation, Snapshot snapshot) {
         return DeploymentStatus.of(
                 deployment.toString(),
                 observation.watcher().deployment(),
@@ -136,9 +136,9 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private ExitCode watch(Observation observation, Duration interval, Output output) throws InterruptedException {
-        try (Screen screen = Screen.on(output, !output.isJson())) {
+        try (Screen screen = Screen.open(output, !output.isJson())) {
             while (output.hasReader()) {
-                show(of(observation, observation.snapshot()), screen, output);
+                show(toStatus(observation, observation.snapshot()), screen, output);
                 Thread.sleep(interval.toMillis());
             }
             return ExitCode.OK;
@@ -146,15 +146,15 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     /** Without a primary, still shows the remaining nodes and what the sentinels report. */
-    private ExitCode withoutPrimary(Observation observation, TopologyException why, Output output) {
-        DeploymentStatus status = of(observation, observation.snapshot());
+    private ExitCode showWithoutPrimary(Observation observation, TopologyException failure, Output output) {
+        DeploymentStatus status = toStatus(observation, observation.snapshot());
         if (output.isJson() || status.anyServerAnswered() || backup != null) {
             show(status, output::lines, output);
         }
-        if (failOn != null && why.kind() == TopologyException.Kind.NO_PRIMARY) {
+        if (failOn != null && failure.kind() == TopologyException.Kind.NO_PRIMARY) {
             return ExitCode.FINDINGS;
         }
-        throw why;
+        throw failure;
     }
 
     private static void show(DeploymentStatus status, Screen screen, Output output) {

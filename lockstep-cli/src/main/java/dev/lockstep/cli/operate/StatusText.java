@@ -10,8 +10,8 @@ import dev.lockstep.cli.operate.DeploymentStatus.FindingStatus;
 import dev.lockstep.cli.operate.DeploymentStatus.NodeStatus;
 import dev.lockstep.cli.operate.DeploymentStatus.SentinelStatus;
 import dev.lockstep.cli.operate.DeploymentStatus.ShardStatus;
+import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
-import dev.lockstep.cli.shared.TypedSize;
 import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.internal.ProblemText;
 import java.util.ArrayList;
@@ -33,8 +33,8 @@ final class StatusText {
         List<AttributedString> lines = new ArrayList<>();
         lines.add(new AttributedString(ShellText.inert(status.uri()) + "  at " + status.observedAt()));
         if (status.isCluster()) {
-            lines.add(new AttributedString(number((long) status.coveredSlots(), "") + " of "
-                    + number((long) DeploymentStatus.SLOTS, "") + " slots are covered"));
+            lines.add(new AttributedString(formatNumber((long) status.coveredSlots(), "") + " of "
+                    + formatNumber((long) DeploymentStatus.SLOTS, "") + " slots are covered"));
         }
         if (status.backup() != null) {
             lines.add(new AttributedString(ShellText.inert(status.backup().summary())));
@@ -44,12 +44,12 @@ final class StatusText {
             lines.add(new AttributedString("What to do about it: see lockstep doctor"));
         }
         lines.add(AttributedString.EMPTY);
-        shards(status, lines);
+        appendShards(status, lines);
         if (!status.sentinels().isEmpty()) {
             lines.add(AttributedString.EMPTY);
             lines.addAll(sentinels(status.sentinels()).lines());
         }
-        lines.addAll(DoctorText.limits(status.notChecked(), status.unkeptPromises()));
+        lines.addAll(DoctorText.limitations(status.notChecked(), status.unkeptPromises()));
         return lines;
     }
 
@@ -61,11 +61,11 @@ final class StatusText {
     }
 
     /** Uses one table, so that the columns of all shards line up. In a cluster, each shard also gets a heading. */
-    private static void shards(DeploymentStatus status, List<AttributedString> lines) {
+    private static void appendShards(DeploymentStatus status, List<AttributedString> lines) {
         boolean cluster = status.isCluster();
         String title = cluster ? "SHARD" : status.shards().get(0).name();
         Table table = new Table(title, "ADDRESS", "STATE", ">LAG", ">ACKED", "LINK", "SERVER");
-        status.shards().forEach(shard -> nodes(shard, table));
+        status.shards().forEach(shard -> addNodeRows(shard, table));
         Iterator<AttributedString> rows = table.lines().iterator();
         lines.add(rows.next());
         for (ShardStatus shard : status.shards()) {
@@ -81,28 +81,28 @@ final class StatusText {
     private static AttributedString shardHeading(ShardStatus shard) {
         String slots = shard.slots().isEmpty()
                 ? "no slots"
-                : "slots " + String.join(" ", shard.slots()) + " (" + number((long) shard.slotCount(), "") + ")";
+                : "slots " + String.join(" ", shard.slots()) + " (" + formatNumber((long) shard.slotCount(), "") + ")";
         return Table.styled(shard.name() + "  " + slots + ", epoch " + shard.epoch(), BOLD);
     }
 
     /** Adds one row for the shard's primary, and one for each replica. */
-    private static void nodes(ShardStatus shard, Table table) {
+    private static void addNodeRows(ShardStatus shard, Table table) {
         if (shard.primary() == null) {
             table.row(Table.styled("no primary", DEFAULT.foreground(RED)), "", "", "", "", "", "");
         } else {
-            table.row(node("primary", shard.primary()));
+            table.row(nodeRow("primary", shard.primary()));
         }
-        shard.replicas().forEach(replica -> table.row(node("replica", replica)));
+        shard.replicas().forEach(replica -> table.row(nodeRow("replica", replica)));
     }
 
-    private static List<CharSequence> node(String expectedRole, NodeStatus node) {
+    private static List<CharSequence> nodeRow(String expectedRole, NodeStatus node) {
         boolean primary = expectedRole.equals("primary");
         return List.of(
                 Table.styled(expectedRole, primary ? BOLD : DEFAULT),
                 node.address(),
                 state(expectedRole, node),
-                primary ? "" : node.lagBytes() == null ? UNKNOWN : TypedSize.text(node.lagBytes()),
-                primary ? "" : number(node.lagSeconds(), " s ago"),
+                primary ? "" : node.lagBytes() == null ? UNKNOWN : SizeConverter.format(node.lagBytes()),
+                primary ? "" : formatNumber(node.lagSeconds(), " s ago"),
                 link(node),
                 node.version() == null ? UNKNOWN : ShellText.inert(node.version()));
     }
@@ -120,7 +120,7 @@ final class StatusText {
     }
 
     private static AttributedString unreachableState(@Nullable String problem) {
-        return ProblemText.isNotAsked(problem)
+        return ProblemText.isNotPolled(problem)
                 ? Table.styled("?", DEFAULT.foreground(YELLOW))
                 : Table.styled("down", DEFAULT.foreground(RED));
     }
@@ -143,7 +143,7 @@ final class StatusText {
                             ? Table.styled("up", DEFAULT.foreground(GREEN))
                             : unreachableState(sentinel.problem()),
                     sentinel.primary() == null ? UNKNOWN : sentinel.primary(),
-                    number(sentinel.configEpoch(), ""),
+                    formatNumber(sentinel.configEpoch(), ""),
                     String.valueOf(sentinel.replicas()),
                     String.valueOf(sentinel.otherSentinels()),
                     Table.styled(sentinel.flags(), isFlagged ? DEFAULT.foreground(YELLOW) : DEFAULT));
@@ -151,7 +151,7 @@ final class StatusText {
         return table;
     }
 
-    private static String number(@Nullable Long number, String unit) {
+    private static String formatNumber(@Nullable Long number, String unit) {
         return number == null ? UNKNOWN : String.format(Locale.ROOT, "%,d", number) + unit;
     }
 }

@@ -73,9 +73,9 @@ public final class SwitchoverCommand implements Callable<Integer> {
     private ExitCode run(Output output) {
         try (Observation observation = new Observation(deployment)) {
             observation.awaitPrimary();
-            refuseEndpoint(observation.watcher());
-            Switchover done = Switchover.run(observation.watcher(), to, acceptDifferences, output::progress);
-            SwitchoverFacts facts = SwitchoverFacts.of(deployment, done);
+            rejectUnsupportedEndpoint(observation.watcher());
+            Switchover result = Switchover.run(observation.watcher(), to, acceptDifferences, output::progress);
+            SwitchoverFacts facts = SwitchoverFacts.of(deployment, result);
             output.result(facts, facts::print);
             return ExitCode.OK;
         } catch (SwitchoverException e) {
@@ -87,7 +87,7 @@ public final class SwitchoverCommand implements Callable<Integer> {
     }
 
     /** Refuses an address behind which somebody else decides on the primary, or whose offsets cannot be compared. */
-    private void refuseEndpoint(TopologyWatcher watcher) {
+    private void rejectUnsupportedEndpoint(TopologyWatcher watcher) {
         String advice = "If a managed service or a proxy is behind it, start the failover there";
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
             throw refusal(
@@ -98,9 +98,9 @@ public final class SwitchoverCommand implements Callable<Integer> {
                                     + advice
                                     + ". If sentinels watch the server, give them (redis-sentinel://host:26379#name)");
         }
-        String noHistory = watcher.current().unkeptPromises().get(Promise.DURABLE_WRITES);
-        if (noHistory != null) {
-            throw refusal(noHistory + ", so nothing proves that a replica has every write. " + advice);
+        String noOffsetsReason = watcher.current().unkeptPromises().get(Promise.DURABLE_WRITES);
+        if (noOffsetsReason != null) {
+            throw refusal(noOffsetsReason + ", so nothing proves that a replica has every write. " + advice);
         }
     }
 

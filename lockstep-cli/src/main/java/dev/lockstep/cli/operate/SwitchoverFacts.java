@@ -27,18 +27,18 @@ record SwitchoverFacts(
         String history,
         List<String> remarks) {
 
-    static SwitchoverFacts of(Deployment deployment, Switchover done) {
+    static SwitchoverFacts of(Deployment deployment, Switchover result) {
         return new SwitchoverFacts(
                 1,
                 deployment.toString(),
-                done.shard(),
-                done.from().toString(),
-                done.to().toString(),
-                done.writeGap().toMillis(),
-                done.cut().history(),
-                done.cut().offset(),
-                done.history(),
-                done.remarks());
+                result.shard(),
+                result.from().toString(),
+                result.to().toString(),
+                result.writeGap().toMillis(),
+                result.cut().history(),
+                result.cut().offset(),
+                result.history(),
+                result.remarks());
     }
 
     void print(Output output) {

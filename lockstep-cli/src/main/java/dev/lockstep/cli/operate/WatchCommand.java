@@ -77,7 +77,7 @@ public final class WatchCommand implements Callable<Integer> {
     private List<String> backups = new ArrayList<>();
 
     @Mixin
-    private final BackupAge backupAge = new BackupAge();
+    private final BackupAgeOption backupAge = new BackupAgeOption();
 
     @Option(
             names = "--history",
@@ -111,10 +111,10 @@ public final class WatchCommand implements Callable<Integer> {
         Output output = common.output(true);
         if (alarms.isTest()) {
             WatchSettings settings =
-                    common.checked(() -> alarms.addTo(new WatchSettings(Access.of("0", null), history)));
+                    common.validate(() -> alarms.addTo(new WatchSettings(Access.of("0", null), history)));
             return (Watch.testAlarm(settings, output::line) ? ExitCode.OK : ExitCode.FAILURE).code();
         }
-        WatchSettings settings = common.checked(this::settings);
+        WatchSettings settings = common.validate(this::settings);
         return StopSignal.run(ExitCode.OK, () -> {
             try (Watch watch = Watch.start(settings)) {
                 output.line("The page is at " + watch.uri());
@@ -126,9 +126,9 @@ public final class WatchCommand implements Callable<Integer> {
 
     private WatchSettings settings() {
         if (deployments.isEmpty() && copies.isEmpty() && backups.isEmpty()) {
-            throw common.misuse("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
+            throw common.usageError("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
         }
-        WatchSettings settings = alarms.addTo(new WatchSettings(token.access(listen), history));
+        WatchSettings settings = alarms.addTo(new WatchSettings(token.httpAccess(listen), history));
         for (String text : deployments) {
             NamedArgument named = NamedArgument.uri(text);
             settings.deployment(named.name(), Deployment.parse(named.value(), System.getenv()));
@@ -142,7 +142,7 @@ public final class WatchCommand implements Callable<Integer> {
             Path folder = TypedPath.of(named.value());
             settings.backup(named.name(), folder, () -> backupAge.examine(folder));
         }
-        accepted.read().forEach(settings::accept);
+        accepted.parseAll().forEach(settings::accept);
         if (replicaLag != null) {
             settings.replicaLag(replicaLag);
         }

@@ -8,12 +8,12 @@ enum Color {
     ALWAYS,
     NEVER;
 
-    boolean on(boolean terminal) {
-        return on(terminal, System.getenv("NO_COLOR"));
+    boolean isEnabled(boolean terminal) {
+        return isEnabled(terminal, System.getenv("NO_COLOR"));
     }
 
     /** @param noColor the environment variable NO_COLOR; a value that is not empty turns automatic colour off (no-color.org) */
-    boolean on(boolean terminal, @Nullable String noColor) {
+    boolean isEnabled(boolean terminal, @Nullable String noColor) {
         return switch (this) {
             case ALWAYS -> true;
             case NEVER -> false;

@@ -79,26 +79,26 @@ public final class CommonOptions {
     public Output output(boolean asService) {
         service = asService;
         if (debug || verbose) {
-            Log.verbose(debug);
+            Log.enableVerbose(debug);
         }
         if (service) {
-            Log.asService();
+            Log.useServiceFormat();
         }
         boolean asJson = json != null && json.<Boolean>getValue();
         return new Output(command.commandLine().getOut(), command.commandLine().getErr(), color, asJson, service);
     }
 
     /** The exception for options that conflict or are out of range. It is printed with a hint at the help. */
-    public ParameterException misuse(String why) {
-        return new ParameterException(command.commandLine(), why);
+    public ParameterException usageError(String message) {
+        return new ParameterException(command.commandLine(), message);
     }
 
-    /** Builds something from the options. If that throws an {@link IllegalArgumentException}, the user has misused them. */
-    public <T> T checked(Supplier<T> fromOptions) {
+    /** Builds a value from the options, and turns an {@link IllegalArgumentException} into a usage error. */
+    public <T> T validate(Supplier<T> fromOptions) {
         try {
             return fromOptions.get();
         } catch (IllegalArgumentException e) {
-            throw misuse(String.valueOf(e.getMessage()));
+            throw usageError(String.valueOf(e.getMessage()));
         }
     }
 
@@ -107,11 +107,11 @@ public final class CommonOptions {
         return command.commandLine().getParseResult().hasMatchedOption(option);
     }
 
-    /** @throws ParameterException if the user typed one of these options, which has no meaning for {@code what} */
-    public void refuse(List<String> options, String what) {
+    /** @throws ParameterException if the user gave one of these options, which has no meaning for {@code context} */
+    public void rejectOptions(List<String> options, String context) {
         for (String option : options) {
             if (isGiven(option)) {
-                throw misuse(option + " has no meaning for " + what);
+                throw usageError(option + " has no meaning for " + context);
             }
         }
     }
@@ -125,7 +125,7 @@ public final class CommonOptions {
     }
 
     /** The value of an option that is given, before it was converted. */
-    public String typed(String option) {
+    public String rawValue(String option) {
         return command.findOption(option).stringValues().get(0);
     }
 }

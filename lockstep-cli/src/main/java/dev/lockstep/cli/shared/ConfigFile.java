@@ -31,13 +31,16 @@ import org.snakeyaml.engine.v2.nodes.NodeTuple;
 import org.snakeyaml.engine.v2.nodes.ScalarNode;
 import org.snakeyaml.engine.v2.nodes.SequenceNode;
 
-/** A YAML file of keys, each with a value or a list. Values stay the text that was typed. No message quotes one, as it may be a secret. */
+/**
+ * Parses the YAML file of {@code --config}: keys, each with a value or a list. Values stay raw text. Unusual whitespace from pasted text is
+ * normalized first. No error message quotes a value, as it may be a secret.
+ */
 final class ConfigFile {
     private static final int MAX_BYTES = 1 << 20;
     private static final String QUOTING_ADVICE =
             "Put a value in 'quotes' if it has ': ' or ' #', ends with ':', or begins with a sign such as *";
 
-    /** A keyboard for Chinese types these in place of the signs of YAML. */
+    /** Full-width punctuation, which Chinese input methods produce in place of YAML's. */
     private static final Pattern FULL_WIDTH = Pattern.compile("(?m)^[^#\n]*?([，、；：【】])");
 
     /** Tabs, and the no-break, ideographic and zero-width spaces that come with text from a web page or a chat. */
@@ -51,22 +54,22 @@ final class ConfigFile {
 
     /** A key or a dash, and its value. A flow list or quoted text is delimited. Any other value includes the lines indented below it. */
     private static final Pattern LINE =
-            withBlanks("(?m)^(?<indent> *+)(?<key>_*+(?:['\"]?[\\w-]++['\"]?_*+:|-)(?=_|$))?(?<gap>_*+)"
+            compileWithBlanks("(?m)^(?<indent> *+)(?<key>_*+(?:['\"]?[\\w-]++['\"]?_*+:|-)(?=_|$))?(?<gap>_*+)"
                     + "(?:(?<delimited>(?:\\[(?:" + QUOTED_ITEM + "| #.*+|[^\\[\\]])*+]|" + QUOTED + ")?_*+)(?=#|$)"
                     + "|(?<plain>.++(?:(?:\\R_*+$)*+\\R\\k<indent> .*+)*+))");
 
     /** In a delimited value: quoted text (group 1), or blanks beside the signs of a list and at the end. */
     private static final Pattern SEPARATOR =
-            withBlanks("(\\A" + QUOTED + "|" + QUOTED_ITEM + ")|(?<=[,\\[\n])_++|(?<!_)_++(?=[,\\]]|\\z)");
+            compileWithBlanks("(\\A" + QUOTED + "|" + QUOTED_ITEM + ")|(?<=[,\\[\n])_++|(?<!_)_++(?=[,\\]]|\\z)");
 
     /**
      * One key of the file.
      *
-     * @param where the file and the line, for messages
+     * @param location the file and the line, for messages
      * @param key in lower case, with hyphens between words
      * @param unquoted those of the values that have no quotes around them
      */
-    record Entry(String where, String key, List<String> values, List<String> unquoted) {}
+    record Entry(String location, String key, List<String> values, List<String> unquoted) {}
 
     private final Path file;
     private final UnaryOperator<String> labels;
@@ -79,7 +82,7 @@ final class ConfigFile {
 
     /** @throws IllegalArgumentException if the file cannot be read, or has another form */
     List<Entry> read() {
-        String yaml = withPlainSpaces(load());
+        String yaml = normalizeSyntaxWhitespace(load());
         Node root = parse(yaml)
                 .orElseThrow(
                         () -> new IllegalArgumentException(file + " is empty; expected lines such as 'listen: 9641'"));
@@ -90,33 +93,34 @@ final class ConfigFile {
         }
         List<Entry> entries = new ArrayList<>();
         for (NodeTuple tuple : mapping.getValue()) {
-            Optional<Mark> at = tuple.getKeyNode().getStartMark();
+            Optional<Mark> position = tuple.getKeyNode().getStartMark();
             if (!(tuple.getKeyNode() instanceof ScalarNode name)
                     || !name.getValue().matches("[\\w-]+")) {
-                throw invalid(at, "expected the name of an option before the colon");
+                throw invalid(position, "expected the name of an option before the colon");
             }
             String key =
                     name.getValue().toLowerCase(Locale.ROOT).replace('_', '-').replaceFirst("^--", "");
             List<Node> values =
                     tuple.getValueNode() instanceof SequenceNode list ? list.getValue() : List.of(tuple.getValueNode());
             entries.add(new Entry(
-                    where(at),
+                    location(position),
                     key,
-                    values.stream().map(value -> text(key, value, yaml)).toList(),
+                    values.stream().map(value -> scalarValue(key, value, yaml)).toList(),
                     values.stream()
                             .filter(value -> !isQuoted(value))
-                            .map(value -> text(key, value, yaml))
+                            .map(value -> scalarValue(key, value, yaml))
                             .toList()));
         }
         return entries;
     }
 
-    private static Pattern withBlanks(String regex) {
+    /** Compiles a pattern in which each underscore stands for {@link #BLANK}. */
+    private static Pattern compileWithBlanks(String regex) {
         return Pattern.compile(regex.replace("_", BLANK));
     }
 
     /** Replaces the blanks that are syntax with spaces. Those of a value stay, since a Redis key may have them. */
-    private static String withPlainSpaces(String yaml) {
+    private static String normalizeSyntaxWhitespace(String yaml) {
         Matcher line = LINE.matcher(
                 MARGIN.matcher(yaml).replaceAll(margin -> margin.group().replace('\t', ' ')));
         StringBuilder result = new StringBuilder();
@@ -141,7 +145,7 @@ final class ConfigFile {
         return text.replaceAll("\\p{Cf}", "").replaceAll("\\h", " ");
     }
 
-    private String text(String key, Node value, String yaml) {
+    private String scalarValue(String key, Node value, String yaml) {
         String label = labels.apply(key);
         if (value instanceof MappingNode && label.contains("=")) {
             throw invalid(
@@ -162,7 +166,7 @@ final class ConfigFile {
             throw invalid(value.getStartMark(), key + " begins with a typographic quote; expected 'straight quotes'");
         }
         if (scalar.getScalarStyle() == ScalarStyle.DOUBLE_QUOTED
-                && typed(value, yaml).replace("\\\\", "").contains("\\x")) {
+                && sourceText(value, yaml).replace("\\\\", "").contains("\\x")) {
             throw invalid(
                     value.getStartMark(),
                     key
@@ -187,7 +191,7 @@ final class ConfigFile {
                         || scalar.getScalarStyle() == ScalarStyle.DOUBLE_QUOTED);
     }
 
-    private static String typed(Node value, String yaml) {
+    private static String sourceText(Node value, String yaml) {
         return yaml.substring(
                 yaml.offsetByCodePoints(0, value.getStartMark().orElseThrow().getIndex()),
                 yaml.offsetByCodePoints(0, value.getEndMark().orElseThrow().getIndex()));
@@ -219,18 +223,18 @@ final class ConfigFile {
         } catch (CharacterCodingException e) {
             throw new IllegalArgumentException(file + " is not text in UTF-8; save it as UTF-8", e);
         } catch (IOException e) {
-            String why = e instanceof NoSuchFileException
+            String reason = e instanceof NoSuchFileException
                     ? "there is no such file"
                     : e instanceof AccessDeniedException ? "this process may not read it" : e.getMessage();
-            throw new IllegalArgumentException("--config " + file + " cannot be read: " + why, e);
+            throw new IllegalArgumentException("--config " + file + " cannot be read: " + reason, e);
         }
     }
 
-    private IllegalArgumentException invalid(Optional<Mark> at, String why) {
-        return new IllegalArgumentException(where(at) + ": " + why);
+    private IllegalArgumentException invalid(Optional<Mark> position, String reason) {
+        return new IllegalArgumentException(location(position) + ": " + reason);
     }
 
-    private String where(Optional<Mark> at) {
-        return file + at.map(mark -> ", line " + (mark.getLine() + 1)).orElse("");
+    private String location(Optional<Mark> position) {
+        return file + position.map(mark -> ", line " + (mark.getLine() + 1)).orElse("");
     }
 }

@@ -48,7 +48,7 @@ public final class ConfigOption {
                 : null;
         return entry == null
                 ? message
-                : about(entry, "is wrong: " + message.replaceFirst("^Invalid value for option [^:]*: ", ""));
+                : errorMessage(entry, "is wrong: " + message.replaceFirst("^Invalid value for option [^:]*: ", ""));
     }
 
     /** Adds the file's options to the arguments, so that picocli treats them as if they were typed. */
@@ -64,17 +64,17 @@ public final class ConfigOption {
                     throw new IllegalArgumentException("--config needs the name of a file");
                 }
                 Path file = TypedPath.of(args.pop());
-                Set<ArgSpec> typed = laterArguments(args, command);
-                if (typed.contains(config)) {
+                Set<ArgSpec> onCommandLine = laterArguments(args, command);
+                if (onCommandLine.contains(config)) {
                     throw new IllegalArgumentException("--config is given twice; expected one file");
                 }
-                typed.addAll(command.commandLine().getParseResult().matchedArgs());
-                Map<String, ArgSpec> keys = keys(command, config);
+                onCommandLine.addAll(command.commandLine().getParseResult().matchedArgs());
+                Map<String, ArgSpec> keys = argumentsByKey(command, config);
                 fromFile.putAll(byArgument(new ConfigFile(file, key -> label(keys.get(key))).read(), keys));
-                fromFile.keySet().removeAll(typed);
+                fromFile.keySet().removeAll(onCommandLine);
                 List<String> words = new ArrayList<>();
                 fromFile.forEach((argument, entry) ->
-                        entry.values().forEach(value -> words.addAll(words(entry, argument, value))));
+                        entry.values().forEach(value -> words.addAll(toArguments(entry, argument, value))));
                 Collections.reverse(words);
                 args.addAll(words);
             } catch (IllegalArgumentException e) {
@@ -86,7 +86,7 @@ public final class ConfigOption {
 
     /** The options and parameters that the rest of the command line gives. Its first word is the last of the list. */
     private static Set<ArgSpec> laterArguments(List<String> reversed, CommandSpec command) {
-        Set<ArgSpec> typed = new HashSet<>();
+        Set<ArgSpec> onCommandLine = new HashSet<>();
         boolean isValue = false;
         for (int i = reversed.size() - 1; i >= 0; i--) {
             String word = reversed.get(i);
@@ -94,16 +94,16 @@ public final class ConfigOption {
             if (isValue) {
                 isValue = false;
             } else if (option == null) {
-                typed.addAll(command.positionalParameters());
+                onCommandLine.addAll(command.positionalParameters());
             } else {
-                typed.add(option);
+                onCommandLine.add(option);
                 isValue = option.arity().min() > 0 && !word.contains("=");
             }
         }
-        return typed;
+        return onCommandLine;
     }
 
-    private static Map<String, ArgSpec> keys(CommandSpec command, ArgSpec config) {
+    private static Map<String, ArgSpec> argumentsByKey(CommandSpec command, ArgSpec config) {
         Map<String, ArgSpec> keys = new TreeMap<>();
         command.optionsMap().forEach((name, option) -> {
             if (name.startsWith("--") && !option.equals(config) && !option.usageHelp() && !option.versionHelp()) {
@@ -123,12 +123,12 @@ public final class ConfigOption {
         for (Entry entry : entries) {
             ArgSpec argument = keys.get(entry.key());
             if (argument == null) {
-                List<String> meant = Spelling.nearest(entry.key(), keys.keySet());
+                List<String> suggestions = Spelling.nearest(entry.key(), keys.keySet());
                 throw invalid(
                         entry,
-                        meant.isEmpty()
+                        suggestions.isEmpty()
                                 ? "is no option. The keys are " + String.join(", ", keys.keySet())
-                                : "is no option. Did you mean " + String.join(" or ", meant) + "?");
+                                : "is no option. Did you mean " + String.join(" or ", suggestions) + "?");
             }
             if (seen.put(argument, entry) != null) {
                 throw invalid(
@@ -141,11 +141,12 @@ public final class ConfigOption {
                     && entry.unquoted().stream().anyMatch(value -> value.matches("(?s).*[，、；].*"))) {
                 LoggerFactory.getLogger(ConfigOption.class)
                         .warn(
-                                about(
+                                errorMessage(
                                         entry,
                                         "has a full-width comma or semicolon, which separates nothing and stays in the value. Write a list such as ['a', 'b'], or put the one value in 'quotes'"));
             }
-            if (argument.isMultiValue() && entry.unquoted().stream().anyMatch(value -> seemsSeveral(value, argument))) {
+            if (argument.isMultiValue()
+                    && entry.unquoted().stream().anyMatch(value -> looksLikeSeveralValues(value, argument))) {
                 throw invalid(
                         entry,
                         "seems to have several values in one; write a list such as ['a', 'b'], or put the one value in 'quotes'");
@@ -155,13 +156,13 @@ public final class ConfigOption {
     }
 
     /** YAML joins the lines of a list that lacks its dashes. As one pattern they would match no key, and nobody would notice. */
-    private static boolean seemsSeveral(String value, ArgSpec argument) {
+    private static boolean looksLikeSeveralValues(String value, ArgSpec argument) {
         return !value.contains("://") // a URI may have commas and a name with blanks, and is checked anyway
                 && (value.chars().anyMatch(Character::isWhitespace)
                         || (value.contains(",") && argument.splitRegex().isEmpty()));
     }
 
-    private static List<String> words(Entry entry, ArgSpec argument, String value) {
+    private static List<String> toArguments(Entry entry, ArgSpec argument, String value) {
         if (argument.typeInfo().isBoolean()) {
             return switch (value.toLowerCase(Locale.ROOT)) {
                 case "true", "yes", "on" -> List.of("--" + entry.key());
@@ -172,11 +173,11 @@ public final class ConfigOption {
         return List.of(argument.isOption() ? "--" + entry.key() + "=" + value : value);
     }
 
-    private static IllegalArgumentException invalid(Entry entry, String why) {
-        return new IllegalArgumentException(about(entry, why));
+    private static IllegalArgumentException invalid(Entry entry, String reason) {
+        return new IllegalArgumentException(errorMessage(entry, reason));
     }
 
-    private static String about(Entry entry, String why) {
-        return entry.where() + ": " + entry.key() + " " + why;
+    private static String errorMessage(Entry entry, String reason) {
+        return entry.location() + ": " + entry.key() + " " + reason;
     }
 }

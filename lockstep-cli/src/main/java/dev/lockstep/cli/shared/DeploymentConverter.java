@@ -12,10 +12,10 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
 
     @Override
     public Deployment convert(String uri) {
-        return read(uri, System.getenv());
+        return parse(uri, System.getenv());
     }
 
-    private static Deployment read(String uri, Map<String, String> environment) {
+    private static Deployment parse(String uri, Map<String, String> environment) {
         return new ParsingConverter<>(text -> Deployment.parse(text, environment)).convert(uri);
     }
 
@@ -25,14 +25,14 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
      *
      * @param side the prefix of the side's variables, such as {@code LOCKSTEP_SOURCE}
      */
-    static Deployment read(String uri, String side, Map<String, String> environment) {
+    static Deployment parse(String uri, String side, Map<String, String> environment) {
         Map<String, String> forSide = new HashMap<>(environment);
-        prefer(side + "_AUTH", PASSWORD_VARIABLE, forSide);
-        prefer(side + "_SENTINEL_AUTH", SENTINEL_PASSWORD_VARIABLE, forSide);
-        return read(uri, forSide);
+        overrideIfSet(side + "_AUTH", PASSWORD_VARIABLE, forSide);
+        overrideIfSet(side + "_SENTINEL_AUTH", SENTINEL_PASSWORD_VARIABLE, forSide);
+        return parse(uri, forSide);
     }
 
-    private static void prefer(String variable, String general, Map<String, String> environment) {
+    private static void overrideIfSet(String variable, String general, Map<String, String> environment) {
         String password = environment.get(variable);
         if (password != null && !password.isEmpty()) {
             environment.put(general, password);
@@ -40,18 +40,18 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
     }
 
     /** Reads the URI of the source. */
-    public static final class OfSource implements ITypeConverter<Deployment> {
+    public static final class ForSource implements ITypeConverter<Deployment> {
         @Override
         public Deployment convert(String uri) {
-            return read(uri, "LOCKSTEP_SOURCE", System.getenv());
+            return parse(uri, "LOCKSTEP_SOURCE", System.getenv());
         }
     }
 
     /** Reads the URI of the target. */
-    public static final class OfTarget implements ITypeConverter<Deployment> {
+    public static final class ForTarget implements ITypeConverter<Deployment> {
         @Override
         public Deployment convert(String uri) {
-            return read(uri, "LOCKSTEP_TARGET", System.getenv());
+            return parse(uri, "LOCKSTEP_TARGET", System.getenv());
         }
     }
 }

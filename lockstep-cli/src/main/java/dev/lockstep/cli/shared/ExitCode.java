@@ -1,14 +1,14 @@
 package dev.lockstep.cli.shared;
 
-/** How a command ended, for the shell. */
+/** The exit codes of the {@code lockstep} command. */
 public enum ExitCode {
     /** The command succeeded. Also for a command that runs until it is stopped. */
     OK(0),
-    /** The command failed, or a drill did not see enough to give a verdict. */
+    /** The command failed, or a drill (a fault-injection test) was inconclusive. */
     FAILURE(1),
     /** The arguments are wrong. */
     USAGE(2),
-    /** The command ran to its end, and found a broken promise, a difference, or what {@code --fail-on} names. */
+    /** The command completed, and found a violated guarantee, a difference, or a finding at the {@code --fail-on} level. */
     FINDINGS(3),
     /** No verified primary: nothing listens, no server answers, or the credentials are refused. Or a service finds a server not ready. */
     CANNOT_CONNECT(4),

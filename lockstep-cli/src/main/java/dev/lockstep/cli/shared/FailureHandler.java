@@ -46,10 +46,10 @@ public final class FailureHandler
     @Override
     public int handleParseException(ParameterException thrown, String[] args) {
         CommandLine command = thrown.getCommandLine();
-        ParameterException failure = typoFirst(thrown);
+        ParameterException failure = preferUnknownOption(thrown);
         PrintWriter err = command.getErr();
-        err.println("lockstep: " + wrongUsage(failure));
-        if (!isCommandMistyped(failure) && failure instanceof UnmatchedArgumentException unmatched) {
+        err.println("lockstep: " + usageErrorMessage(failure));
+        if (!suggestCommand(failure) && failure instanceof UnmatchedArgumentException unmatched) {
             suggestOption(unmatched, err);
         }
         String name = command.getCommandSpec().qualifiedName();
@@ -58,7 +58,7 @@ public final class FailureHandler
     }
 
     /** Picocli reports a missing option first, although a typo is the usual cause. */
-    private static ParameterException typoFirst(ParameterException thrown) {
+    private static ParameterException preferUnknownOption(ParameterException thrown) {
         List<String> unknown = thrown.getCommandLine().getUnmatchedArguments();
         boolean hasTypo = !unknown.isEmpty() && unknown.get(0).startsWith("-");
         return hasTypo && thrown instanceof MissingParameterException
@@ -68,17 +68,17 @@ public final class FailureHandler
 
     private static void suggestOption(UnmatchedArgumentException unmatched, PrintWriter err) {
         String typed = unmatched.getUnmatched().get(0).replaceFirst("(?s)=.*", "");
-        List<String> meant = Spelling.nearest(
+        List<String> suggestions = Spelling.nearest(
                 typed, unmatched.getCommandLine().getCommandSpec().optionsMap().keySet());
-        if (typed.startsWith("--") && !meant.isEmpty()) {
-            err.println("Did you mean " + String.join(" or ", meant) + "?");
+        if (typed.startsWith("--") && !suggestions.isEmpty()) {
+            err.println("Did you mean " + String.join(" or ", suggestions) + "?");
         } else {
             unmatched.printSuggestions(err);
         }
     }
 
     /** If the user typed an unknown command, prints the likely or the available commands, and returns true. */
-    private static boolean isCommandMistyped(ParameterException failure) {
+    private static boolean suggestCommand(ParameterException failure) {
         CommandLine command = failure.getCommandLine();
         if (!(failure instanceof UnmatchedArgumentException unmatched)
                 || command.getSubcommands().isEmpty()
@@ -98,20 +98,21 @@ public final class FailureHandler
     }
 
     /** Quotes only the first unknown argument, cut at '=', because the rest may be a password. */
-    private static String wrongUsage(ParameterException failure) {
+    private static String usageErrorMessage(ParameterException failure) {
         if (failure instanceof UnmatchedArgumentException unmatched) {
             String first = unmatched.getUnmatched().get(0);
             return first.startsWith("-")
                     ? "Unknown option " + first.replaceFirst("=.*", "")
-                    : "Unexpected argument '" + masked(first.replaceFirst("(?s)^(\\w[\\w+-]*://)?.*@", "$1***@")) + "'";
+                    : "Unexpected argument '" + maskPasswords(first.replaceFirst("(?s)^(\\w[\\w+-]*://)?.*@", "$1***@"))
+                            + "'";
         }
-        return masked(ConfigOption.withFilePosition(failure, String.valueOf(failure.getMessage()))
+        return maskPasswords(ConfigOption.withFilePosition(failure, String.valueOf(failure.getMessage()))
                 .replaceFirst("' is not (an int|a long)$", "' is not a whole number")
                 .replaceFirst("^Invalid value for positional parameter at index \\d+ \\([^)]*\\): ", ""));
     }
 
     /** Masks the user info of every URI in the text. The user info ends at the last @, because a password may contain one. */
-    public static String masked(String text) {
+    public static String maskPasswords(String text) {
         return text.replaceAll("://\\S*@", "://***@").replaceAll("(?i)(password=)[^&#\\s]*", "$1***");
     }
 
@@ -124,20 +125,20 @@ public final class FailureHandler
         CommonOptions common = commonOptions(command);
         PrintWriter err = command.getErr();
         if (common.isService()) {
-            LoggerFactory.getLogger(FailureHandler.class).error("{}", text(failure));
+            LoggerFactory.getLogger(FailureHandler.class).error("{}", messageOf(failure));
         } else {
-            err.println("lockstep: " + pastable(text(failure)));
+            err.println("lockstep: " + makeShellSafe(messageOf(failure)));
         }
         if (common.isDebug()) {
             failure.printStackTrace(err);
         }
         // Only for a service, because the scripts of earlier releases expect 1 from a server that is not ready.
-        boolean mayPassLater = common.isService() && failure instanceof SyncException e && e.serverWasNotReady();
-        return mayPassLater ? ExitCode.CANNOT_CONNECT.code() : getExitCode(failure);
+        boolean retryable = common.isService() && failure instanceof SyncException e && e.serverWasNotReady();
+        return retryable ? ExitCode.CANNOT_CONNECT.code() : getExitCode(failure);
     }
 
     /** A user may paste a whole message into a shell, so this makes its sentences harmless there. */
-    public static String pastable(String message) {
+    public static String makeShellSafe(String message) {
         List<String> lines = message.lines().toList();
         if (lines.stream().noneMatch(FailureHandler::isForShell)) {
             return message;
@@ -161,7 +162,7 @@ public final class FailureHandler
                 .orElseThrow();
     }
 
-    private static String text(Throwable failure) {
+    private static String messageOf(Throwable failure) {
         if (failure instanceof OutOfMemoryError) {
             long megabytes = Runtime.getRuntime().maxMemory() >> 20;
             return "Java ran out of memory with a heap of " + megabytes + " MB: " + failure.getMessage()
@@ -175,7 +176,7 @@ public final class FailureHandler
                 || failure instanceof UncheckedIOException) {
             return String.valueOf(failure.getMessage());
         }
-        return "This should not have happened: " + masked(failure.toString())
+        return "This should not have happened: " + maskPasswords(failure.toString())
                 + "\nRun it again with --debug to see where, and report it.";
     }
 

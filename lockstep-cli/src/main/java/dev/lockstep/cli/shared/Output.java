@@ -50,7 +50,7 @@ public final class Output {
 
     /** Prints lines, in colour if colour is on. */
     public void lines(List<AttributedString> lines) {
-        boolean coloured = color.on(isTerminal(1));
+        boolean coloured = color.isEnabled(isTerminal(1));
         lines.forEach(line -> out.println(coloured ? line.toAnsi() : line.toString()));
     }
 

@@ -19,7 +19,7 @@ public interface Screen extends AutoCloseable {
     default void close() {}
 
     /** Returns a screen that redraws in place, if that is asked for and possible. */
-    static Screen on(Output output, boolean inPlace) {
+    static Screen open(Output output, boolean inPlace) {
         if (inPlace && Output.isTerminal(1)) {
             try {
                 // Turn off JLine's signal handlers, because StopSignal handles Ctrl-C.
@@ -30,7 +30,7 @@ public interface Screen extends AutoCloseable {
                         .graphemeCluster(false)
                         .build();
                 if (!terminal.getType().startsWith(Terminal.TYPE_DUMB)) {
-                    return new InPlace(terminal, output.color().on(true));
+                    return new InPlace(terminal, output.color().isEnabled(true));
                 }
                 terminal.close();
             } catch (IOException e) {
@@ -72,11 +72,11 @@ public interface Screen extends AutoCloseable {
             List<AttributedString> painted = lines.stream()
                     .map(line -> coloured ? line : new AttributedString(line.toString()))
                     .toList();
-            display.update(fitted(painted, columns - 1, rows - 1), -1);
+            display.update(fit(painted, columns - 1, rows - 1), -1);
         }
 
         /** Wraps long lines with an indent. Replaces the lines that exceed the height by their count. */
-        static List<AttributedString> fitted(List<AttributedString> lines, int columns, int rows) {
+        static List<AttributedString> fit(List<AttributedString> lines, int columns, int rows) {
             List<AttributedString> fitted = new ArrayList<>();
             for (AttributedString line : lines) {
                 AttributedString rest = line;

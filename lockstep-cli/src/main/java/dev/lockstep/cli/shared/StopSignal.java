@@ -7,8 +7,8 @@ import org.jline.utils.Signals;
 /**
  * Turns Ctrl-C, TERM or a closed terminal into an interrupt of the thread that runs the command.
  *
- * <p>The command then cleans up as its stack unwinds, and chooses its own exit code. A third signal ends the JVM at once. The
- * guardians of local servers still clean up after that.
+ * <p>The command then cleans up as its stack unwinds, and chooses its own exit code. A third signal ends the JVM at once. Local servers are
+ * still stopped after that, by their watchdog processes.
  */
 public final class StopSignal {
     private static final String[] SIGNALS = {"INT", "TERM", "HUP"};

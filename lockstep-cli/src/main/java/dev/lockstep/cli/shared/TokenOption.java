@@ -19,8 +19,12 @@ public final class TokenOption {
             order = 41)
     private @Nullable Path file;
 
-    /** @throws IllegalArgumentException if the address or the token is invalid */
-    public Access access(String listen) {
+    /**
+     * Returns the HTTP server's address and token. A regular token file is read again later, so the token can change.
+     *
+     * @throws IllegalArgumentException if the address or the token is invalid
+     */
+    public Access httpAccess(String listen) {
         // A shell's <(command) can be read only once.
         return file != null && Files.isRegularFile(file)
                 ? Access.withChangingToken(listen, secret(file)::read)

@@ -156,7 +156,7 @@ class BackupCampaignIT {
             }
             case MOVED_SLOTS -> {
                 LocalServer other = anotherPrimary(primary);
-                int[] owners = SlotOwners.ports(source.primary(0));
+                int[] owners = SlotOwners.ownerPorts(source.primary(0));
                 List<Integer> slots = IntStream.range(slot, slot + 200)
                         .filter(each -> owners[each] == primary.port())
                         .boxed()
@@ -192,7 +192,7 @@ class BackupCampaignIT {
         await().atMost(BOUND).ignoreExceptions().until(() -> {
             close(slot);
             int owner = source.primary(slot).port();
-            return source.primaries().stream().allMatch(one -> SlotOwners.ports(one)[slot] == owner);
+            return source.primaries().stream().allMatch(one -> SlotOwners.ownerPorts(one)[slot] == owner);
         });
         open(slot);
     }
@@ -224,7 +224,7 @@ class BackupCampaignIT {
     }
 
     private void noteShards() {
-        int[] owners = SlotOwners.ports(source.primary(0));
+        int[] owners = SlotOwners.ownerPorts(source.primary(0));
         shardOfList.add(IntStream.range(0, WriteHistory.LISTS)
                 .map(list -> owners[KeySlot.of(WriteHistory.key(list).getBytes(StandardCharsets.UTF_8))])
                 .toArray());

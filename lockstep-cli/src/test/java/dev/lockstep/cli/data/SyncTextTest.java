@@ -16,10 +16,10 @@ import org.junit.jupiter.api.Test;
 class SyncTextTest {
     private static final long MIB = 1 << 20;
 
-    private final SyncSpeed pace = new SyncSpeed("redis://127.0.0.1:1", "redis://127.0.0.1:2", Member.ONLY);
+    private final SyncRateTracker pace = new SyncRateTracker("redis://127.0.0.1:1", "redis://127.0.0.1:2", Member.ONLY);
 
     private SyncFacts at(long seconds, Lane... lanes) {
-        return pace.facts(new SyncProgress(Duration.ofSeconds(seconds), List.of(lanes)));
+        return pace.summarize(new SyncProgress(Duration.ofSeconds(seconds), List.of(lanes)));
     }
 
     private static Lane copying(long bytes, long total, long keys) {

@@ -20,7 +20,7 @@ class DrillCommandTest {
         DrillOptions options = (DrillOptions)
                 lockstep.getSubcommands().get("drill").getMixins().get("options");
         return switch (options.workload()) {
-            case CLIENT -> options.settings(false).command();
+            case CLIENT -> options.clientSettings(false).command();
             case SYNC -> options.copySettings().command();
             case DATABASE -> options.databaseSettings().command();
         };

@@ -87,13 +87,13 @@ class WatchedFaultsIT {
         String bin = System.getProperty("lockstep.server-bin", "");
         for (FaultKind kind : FaultKind.values()) {
             String name = topology.id() + " " + kind.id();
-            if (FaultTable.of(kind).fits(topology)
+            if (FaultTable.of(kind).appliesTo(topology)
                     && kind != FaultKind.PAUSE_APP
                     && name.matches(System.getProperty("lockstep.faults", ".*"))) {
                 try (DrilledServers servers = DrilledServers.start(
                         topology, bin.isEmpty() ? null : Path.of(bin), System::nanoTime, new DrillListener() {})) {
                     String uri = topology == DrillSettings.Topology.ENDPOINT
-                            ? servers.behind(DrillEndpoint.USUAL).get(0)
+                            ? servers.openEndpoints(DrillEndpoint.USUAL).get(0)
                             : servers.deployment().uri();
                     strike(servers, uri, kind, topology.id()).forEach(problem -> unreported.add(name + ": " + problem));
                 }
@@ -127,12 +127,12 @@ class WatchedFaultsIT {
                     0,
                     Duration.ofMillis(200));
             servers.startClock();
-            FaultLoop loop = servers.faults(
+            FaultLoop loop = servers.newFaultLoop(
                     new Schedule(List.of(new Schedule.Step(Duration.ofSeconds(2), fault)), Duration.ZERO),
                     Set.of(3_300),
                     writers.calls::get);
             AtomicBoolean outage = new AtomicBoolean();
-            servers.strike(loop, Duration.ZERO, () -> {
+            servers.runFaults(loop, Duration.ZERO, () -> {
                 if (writers.longestSilence() >= OUTAGE_NANOS) {
                     outage.set(true);
                     // The writers try every 200 ms, so watch may see the end of an outage before they do.
@@ -141,7 +141,7 @@ class WatchedFaultsIT {
                     }
                 }
             });
-            assertThat(loop.problem()).as(topology + " " + kind).isNull();
+            assertThat(loop.failureReason()).as(topology + " " + kind).isNull();
             long left = deployment.primaries().stream()
                     .mapToLong(primary -> (Long) primary.command("DBSIZE"))
                     .sum();
@@ -152,7 +152,7 @@ class WatchedFaultsIT {
             if (gone && (!hears(watch, "(?s).*data-lost.*") || watch.isGreen())) {
                 problems.add("lost keys were not told");
             }
-            if (!FaultTable.of(kind).has(Trait.TAKES_PRIMARY)
+            if (!FaultTable.of(kind).has(Trait.DISRUPTS_PRIMARY)
                     && watch.bodies.stream().anyMatch(line -> line.contains("data-lost"))) {
                 problems.add("a false alarm of lost data");
             }

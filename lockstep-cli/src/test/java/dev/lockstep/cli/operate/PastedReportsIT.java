@@ -93,7 +93,7 @@ class PastedReportsIT {
         List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", told));
         output.lines(DoctorText.lines(new Report("redis://a?b=1&c=2", 1, List.of(finding), unchecked)));
         output.line("lockstep: "
-                + FailureHandler.pastable("Refused: " + told + ":\n  " + decision + "\nNothing was changed"));
+                + FailureHandler.makeShellSafe("Refused: " + told + ":\n  " + decision + "\nNothing was changed"));
         PreflightSample.print(told, output);
         Deployment deployment = Deployment.parse("redis://a", Map.of());
         Topology topology = new Topology(1, List.of(new Shard("a:1", List.of(SlotRange.ALL), 1, null, List.of())));

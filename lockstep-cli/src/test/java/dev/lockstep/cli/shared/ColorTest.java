@@ -8,15 +8,15 @@ class ColorTest {
 
     @Test
     void onATerminalUnlessSomebodyObjects() {
-        assertThat(Color.AUTO.on(true, null)).isTrue();
-        assertThat(Color.AUTO.on(true, "")).isTrue();
-        assertThat(Color.AUTO.on(true, "1")).isFalse();
-        assertThat(Color.AUTO.on(false, null)).isFalse();
+        assertThat(Color.AUTO.isEnabled(true, null)).isTrue();
+        assertThat(Color.AUTO.isEnabled(true, "")).isTrue();
+        assertThat(Color.AUTO.isEnabled(true, "1")).isFalse();
+        assertThat(Color.AUTO.isEnabled(false, null)).isFalse();
     }
 
     @Test
     void anExplicitWishBeatsTheEnvironment() {
-        assertThat(Color.ALWAYS.on(false, "1")).isTrue();
-        assertThat(Color.NEVER.on(true, null)).isFalse();
+        assertThat(Color.ALWAYS.isEnabled(false, "1")).isTrue();
+        assertThat(Color.NEVER.isEnabled(true, null)).isFalse();
     }
 }

@@ -16,13 +16,13 @@ class DeploymentConverterTest {
                 "LOCKSTEP_TARGET_AUTH", "",
                 "REDISCLI_AUTH", "usual",
                 "REDIS_SENTINEL_PASSWORD", "usual of sentinels");
-        Deployment source = DeploymentConverter.read("redis-sentinel://h#m", "LOCKSTEP_SOURCE", environment);
+        Deployment source = DeploymentConverter.parse("redis-sentinel://h#m", "LOCKSTEP_SOURCE", environment);
         assertThat(source.password()).isEqualTo("one");
         assertThat(source.sentinelPassword()).isEqualTo("two");
-        Deployment target = DeploymentConverter.read("redis-sentinel://h#m", "LOCKSTEP_TARGET", environment);
+        Deployment target = DeploymentConverter.parse("redis-sentinel://h#m", "LOCKSTEP_TARGET", environment);
         assertThat(target.password()).isEqualTo("usual");
         assertThat(target.sentinelPassword()).isEqualTo("usual of sentinels");
-        assertThat(DeploymentConverter.read("redis://:own@h", "LOCKSTEP_SOURCE", environment)
+        assertThat(DeploymentConverter.parse("redis://:own@h", "LOCKSTEP_SOURCE", environment)
                         .password())
                 .isEqualTo("own");
     }

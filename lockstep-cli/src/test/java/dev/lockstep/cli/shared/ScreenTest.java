@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class ScreenTest {
 
     private static List<String> fitted(int columns, int rows, String... lines) {
-        return Screen.InPlace.fitted(Stream.of(lines).map(AttributedString::new).toList(), columns, rows).stream()
+        return Screen.InPlace.fit(Stream.of(lines).map(AttributedString::new).toList(), columns, rows).stream()
                 .map(AttributedString::toString)
                 .toList();
     }

@@ -20,7 +20,7 @@ class TokenOptionTest {
         Path file = Files.writeString(Files.createTempFile(folder, "token", ""), FIRST);
         TokenOption option = CommandLine.populateCommand(new TokenOption(), "--token-file=" + file);
         try (CopyServer server = new CopyServer(
-                option.access("0"),
+                option.httpAccess("0"),
                 () -> {
                     throw new AssertionError("only the meters are asked for");
                 },

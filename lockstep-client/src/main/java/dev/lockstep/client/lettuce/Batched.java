@@ -19,28 +19,30 @@ import org.jspecify.annotations.Nullable;
 
 /** One command of a batch. It has no future of its own, since the caller waits for the whole batch. */
 public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
-    /* This is no CommandWrapper: nothing else holds the inner command, and completing both would cost time. */
+    /* Not a CommandWrapper: nothing else holds the inner command, and completing both would cost time. */
 
-    private static final VarHandle TOLD;
+    private static final VarHandle COMPLETED;
 
     static {
         try {
-            TOLD = MethodHandles.lookup().findVarHandle(Batched.class, "told", boolean.class);
+            COMPLETED = MethodHandles.lookup().findVarHandle(Batched.class, "told", boolean.class);
         } catch (ReflectiveOperationException e) {
             throw new ExceptionInInitializerError(e);
         }
     }
 
     private final RedisCommand<K, V, T> command;
-    private final Runnable ended;
+    private final Runnable onCompleted;
+    /** Whether the command has completed. */
     private volatile boolean told;
+
     private volatile boolean cancelled;
     private volatile @Nullable Throwable failure;
 
-    /** @param ended runs once when the command has ended, in whatever way */
-    public Batched(RedisCommand<K, V, T> command, Runnable ended) {
+    /** @param onCompleted runs once when the command has ended, in whatever way */
+    public Batched(RedisCommand<K, V, T> command, Runnable onCompleted) {
         this.command = command;
-        this.ended = ended;
+        this.onCompleted = onCompleted;
     }
 
     @Override
@@ -50,28 +52,28 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
 
     @Override
     public void complete() {
-        tell();
+        markCompleted();
     }
 
     @Override
-    public boolean completeExceptionally(Throwable why) {
+    public boolean completeExceptionally(Throwable cause) {
         if (told) {
             return false;
         }
-        failure = why;
-        return tell();
+        failure = cause;
+        return markCompleted();
     }
 
     @Override
     public void cancel() {
         cancelled = true;
-        tell();
+        markCompleted();
     }
 
-    private boolean tell() {
-        boolean first = TOLD.compareAndSet(this, false, true);
+    private boolean markCompleted() {
+        boolean first = COMPLETED.compareAndSet(this, false, true);
         if (first) {
-            ended.run();
+            onCompleted.run();
         }
         return first;
     }
@@ -119,28 +121,28 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
     /** Lettuce's typed API, which only collects the commands and sends nothing. */
     public static final class Commands<K, V> extends RedisAsyncCommandsImpl<K, V> {
 
-        private static final AsyncCommand<?, ?, ?> LATER = later();
+        private static final AsyncCommand<?, ?, ?> UNUSABLE_FUTURE = newUnusableFuture();
 
-        private final Consumer<RedisCommand<K, V, ?>> taker;
+        private final Consumer<RedisCommand<K, V, ?>> collector;
 
-        public Commands(Facade<K, V> facade, RedisCodec<K, V> codec, Consumer<RedisCommand<K, V, ?>> taker) {
+        public Commands(Facade<K, V> facade, RedisCodec<K, V> codec, Consumer<RedisCommand<K, V, ?>> collector) {
             super(facade, codec);
-            this.taker = taker;
+            this.collector = collector;
         }
 
-        private static AsyncCommand<?, ?, ?> later() {
+        private static AsyncCommand<?, ?, ?> newUnusableFuture() {
             CommandOutput<String, String, String> none = new StatusOutput<>(StringCodec.UTF8);
-            AsyncCommand<String, String, String> later = new AsyncCommand<>(new Command<>(CommandType.PING, none));
-            later.completeExceptionally(new UnsupportedOperationException(
+            AsyncCommand<String, String, String> future = new AsyncCommand<>(new Command<>(CommandType.PING, none));
+            future.completeExceptionally(new UnsupportedOperationException(
                     "The answers of a batch come together: take them from the list that batch(…) returns"));
-            return later;
+            return future;
         }
 
         @Override
         @SuppressWarnings("unchecked") // the future has failed, so it never gives a value
         public <T> AsyncCommand<K, V, T> dispatch(RedisCommand<K, V, T> command) {
-            taker.accept(command);
-            return (AsyncCommand<K, V, T>) LATER;
+            collector.accept(command);
+            return (AsyncCommand<K, V, T>) UNUSABLE_FUTURE;
         }
     }
 }

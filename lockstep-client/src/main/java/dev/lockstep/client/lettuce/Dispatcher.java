@@ -5,7 +5,7 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** Takes the commands of a {@link Facade}. Runs on the caller's thread, and must not block. */
+/** Executes the commands of a {@link Facade}, a Lettuce connection without a socket. Runs on the caller's thread, and must not block. */
 @FunctionalInterface
 public interface Dispatcher {
 
@@ -20,12 +20,15 @@ public interface Dispatcher {
     /** Takes the command, and later completes it exactly once. If this method throws, the command fails at once. */
     void dispatch(RedisCommand<?, ?, ?> command);
 
-    /** The exception for a command that is still open well after its timeout; null if Lettuce's own, that of a read, fits. */
+    /**
+     * The exception for a command that is still incomplete well after its timeout; null to use Lettuce's timeout exception, which suits
+     * reads.
+     */
     default @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
         return null;
     }
 
-    /** The remote endpoint of every span, since a span begins before the node is chosen. Null for no spans. */
+    /** The remote endpoint for tracing spans, which begin before the node is chosen. Null disables tracing. */
     default @Nullable SocketAddress peer() {
         return null;
     }

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implements StatefulRedisConnection<K, V> {
     /* The "implements" is needed, since Lettuce's pools see only the interfaces that the class itself names. */
 
-    private static final Duration FOR_EVER = Duration.ofDays(3650);
+    private static final Duration MAX_TIMEOUT = Duration.ofDays(3650);
 
     private final Dispatcher dispatcher;
 
@@ -65,7 +65,8 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
             ClientResources resources) {
         Writer writer = new Writer(dispatcher, resources, Spans.of(resources, dispatcher.peer()));
         Facade<K, V> facade = new Facade<>(dispatcher, writer, codec, timeout);
-        facade.setOptions(options.mutate().timeoutOptions(facade.backstop()).build());
+        facade.setOptions(
+                options.mutate().timeoutOptions(facade.syncTimeoutOptions()).build());
         return facade;
     }
 
@@ -75,13 +76,13 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         this.dispatcher = dispatcher;
     }
 
-    /** For how long the synchronous API waits at first: see {@link WaitedCommand#await}. */
-    private TimeoutOptions backstop() {
+    /** The synchronous API's own timeout, a fallback in case the dispatcher does not complete a call; see {@link SyncCommand#await}. */
+    private TimeoutOptions syncTimeoutOptions() {
         return TimeoutOptions.builder()
                 .timeoutSource(new TimeoutOptions.TimeoutSource() {
                     @Override
                     public long getTimeout(RedisCommand<?, ?, ?> command) {
-                        return limit().toMillis() + 1; // never zero, which means no limit
+                        return effectiveTimeout().toMillis() + 1; // never zero, which means no limit
                     }
                 })
                 .timeoutCommands()
@@ -89,9 +90,9 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     }
 
     /** To Lettuce, a timeout of zero means none. */
-    private Duration limit() {
+    private Duration effectiveTimeout() {
         Duration timeout = getTimeout();
-        return timeout.isZero() || timeout.compareTo(FOR_EVER) > 0 ? FOR_EVER : timeout;
+        return timeout.isZero() || timeout.compareTo(MAX_TIMEOUT) > 0 ? MAX_TIMEOUT : timeout;
     }
 
     @Override
@@ -105,7 +106,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         super.setTimeout(timeout);
         timeoutSource = null;
         if (dispatcher != null) { // Lettuce's constructor calls this, too
-            dispatcher.timeout(limit());
+            dispatcher.timeout(effectiveTimeout());
         }
     }
 
@@ -131,7 +132,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         RedisCommands<K, V> api = syncApi;
         if (api == null) {
             api = syncHandler(
-                    new WaitedCommand.Commands<>(this, getCodec()), RedisCommands.class, RedisClusterCommands.class);
+                    new SyncCommand.Commands<>(this, getCodec()), RedisCommands.class, RedisClusterCommands.class);
             syncApi = api;
         }
         return api;

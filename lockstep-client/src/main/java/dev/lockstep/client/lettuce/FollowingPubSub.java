@@ -31,20 +31,21 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A Pub/Sub connection that remembers which shard channels the application wants. A node ends the subscriptions of a slot that it
- * gives away, and Lettuce would treat that as if the application had unsubscribed.
+ * A Pub/Sub connection that restores its shard channel subscriptions after a slot migration, and can merge keyspace notifications from
+ * other shards. A node ends the subscriptions of a slot that it gives away, which Lettuce would treat as if the application had
+ * unsubscribed.
  */
 public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionImpl<K, V>
         implements StatefulRedisPubSubConnection<K, V> {
     /* The "implements" is needed, since Lettuce's pools see only the interfaces that the class itself names. */
 
     /** The prefix of the channels of keyspace notifications. */
-    private static final byte[] KEY_EVENTS = "__key".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] KEYSPACE_PREFIX = "__key".getBytes(StandardCharsets.US_ASCII);
 
-    private final Set<ByteBuffer> wanted = ConcurrentHashMap.newKeySet();
+    private final Set<ByteBuffer> shardChannels = ConcurrentHashMap.newKeySet();
     private final Set<ByteBuffer> eventChannels = ConcurrentHashMap.newKeySet();
     private final Set<ByteBuffer> eventPatterns = ConcurrentHashMap.newKeySet();
-    private final Hub<K, V> hub = new Hub<>();
+    private final PubSubMultiplexer<K, V> multiplexer = new PubSubMultiplexer<>();
     private volatile Runnable onKeyEvents = () -> {};
     private volatile Runnable onReconnect = () -> {};
     private volatile Supplier<@Nullable Spans> spans = () -> null;
@@ -52,17 +53,17 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
     FollowingPubSub(
             PubSubEndpoint<K, V> endpoint, RedisChannelWriter writer, RedisCodec<K, V> codec, Duration timeout) {
         super(endpoint, writer, codec, timeout);
-        super.addListener(hub);
+        super.addListener(multiplexer);
     }
 
     @Override
     public void addListener(RedisPubSubListener<K, V> listener) {
-        hub.add(listener);
+        multiplexer.add(listener);
     }
 
     @Override
     public void removeListener(RedisPubSubListener<K, V> listener) {
-        hub.remove(listener);
+        multiplexer.remove(listener);
     }
 
     /** Has a time limit, since the event loop's owner may have shut it down. */
@@ -109,28 +110,29 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
 
     /** Subscribes the other connection to exactly this one's keyspace notifications, and passes them to this one's listeners. */
     public CompletableFuture<Void> hearBy(FollowingPubSub<K, V> other) {
-        if (other.hub.isEmpty()) {
-            other.addListener(hub);
+        if (other.multiplexer.isEmpty()) {
+            other.addListener(multiplexer);
         }
         return CompletableFuture.allOf(
-                exchange(other.eventChannels, eventChannels, other.async()::subscribe, other.async()::unsubscribe),
-                exchange(other.eventPatterns, eventPatterns, other.async()::psubscribe, other.async()::punsubscribe));
+                reconcile(other.eventChannels, eventChannels, other.async()::subscribe, other.async()::unsubscribe),
+                reconcile(other.eventPatterns, eventPatterns, other.async()::psubscribe, other.async()::punsubscribe));
     }
 
     /** Subscribes to what is wanted but missing, and unsubscribes from what is no longer wanted. */
-    private CompletableFuture<Void> exchange(
-            Set<ByteBuffer> there,
-            Set<ByteBuffer> wanted,
-            Function<K[], RedisFuture<Void>> begin,
-            Function<K[], RedisFuture<Void>> end) {
-        return CompletableFuture.allOf(forEachBut(there, wanted, begin), forEachBut(wanted, there, end));
+    private CompletableFuture<Void> reconcile(
+            Set<ByteBuffer> current,
+            Set<ByteBuffer> desired,
+            Function<K[], RedisFuture<Void>> subscribe,
+            Function<K[], RedisFuture<Void>> unsubscribe) {
+        return CompletableFuture.allOf(
+                forEachExcept(current, desired, subscribe), forEachExcept(desired, current, unsubscribe));
     }
 
     @SuppressWarnings("unchecked") // a generic array for varargs
-    private CompletableFuture<Void> forEachBut(
-            Set<ByteBuffer> others, Set<ByteBuffer> names, Function<K[], RedisFuture<Void>> call) {
+    private CompletableFuture<Void> forEachExcept(
+            Set<ByteBuffer> excluded, Set<ByteBuffer> names, Function<K[], RedisFuture<Void>> call) {
         return CompletableFuture.allOf(Set.copyOf(names).stream()
-                .filter(name -> !others.contains(name))
+                .filter(name -> !excluded.contains(name))
                 .map(name -> call.apply((K[]) new Object[] {codec.decodeKey(name.duplicate())})
                         .toCompletableFuture())
                 .toArray(CompletableFuture<?>[]::new));
@@ -141,7 +143,7 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
         addListener(new RedisPubSubAdapter<>() {
             @Override
             public void sunsubscribed(K channel, long count) {
-                if (!wanted.isEmpty()) {
+                if (!shardChannels.isEmpty()) {
                     hook.run();
                 }
             }
@@ -153,18 +155,20 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
         // By name, since Lettuce 6.3 lacks these constants.
         String name = command.getType() instanceof CommandType type ? type.name() : "";
         if (name.equals("SSUBSCRIBE")) {
-            wanted.addAll(channels(command));
+            shardChannels.addAll(parseChannels(command));
         } else if (name.equals("SUNSUBSCRIBE")) {
-            List<ByteBuffer> unwanted = channels(command);
+            List<ByteBuffer> unwanted = parseChannels(command);
             if (unwanted.isEmpty()) {
-                wanted.clear();
+                shardChannels.clear();
             } else {
-                unwanted.forEach(wanted::remove);
+                unwanted.forEach(shardChannels::remove);
             }
         }
-        boolean channels = note(command, CommandType.SUBSCRIBE, CommandType.UNSUBSCRIBE, eventChannels);
-        boolean patterns = note(command, CommandType.PSUBSCRIBE, CommandType.PUNSUBSCRIBE, eventPatterns);
-        if (channels || patterns) {
+        boolean channelsChanged =
+                trackKeyspaceSubscriptions(command, CommandType.SUBSCRIBE, CommandType.UNSUBSCRIBE, eventChannels);
+        boolean patternsChanged =
+                trackKeyspaceSubscriptions(command, CommandType.PSUBSCRIBE, CommandType.PUNSUBSCRIBE, eventPatterns);
+        if (channelsChanged || patternsChanged) {
             onKeyEvents.run();
         }
         Spans traced = spans.get();
@@ -174,22 +178,26 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
         return super.dispatch(command);
     }
 
-    private static boolean note(
-            RedisCommand<?, ?, ?> command, CommandType begins, CommandType ends, Set<ByteBuffer> events) {
-        if (command.getType() == begins) {
-            return events.addAll(
-                    channels(command).stream().filter(FollowingPubSub::isOfKeys).toList());
+    private static boolean trackKeyspaceSubscriptions(
+            RedisCommand<?, ?, ?> command,
+            CommandType subscribeType,
+            CommandType unsubscribeType,
+            Set<ByteBuffer> subscriptions) {
+        if (command.getType() == subscribeType) {
+            return subscriptions.addAll(parseChannels(command).stream()
+                    .filter(FollowingPubSub::isKeyspaceChannel)
+                    .toList());
         }
-        if (command.getType() != ends || events.isEmpty()) {
+        if (command.getType() != unsubscribeType || subscriptions.isEmpty()) {
             return false;
         }
-        List<ByteBuffer> unwanted = channels(command);
-        return unwanted.isEmpty() ? events.removeIf(any -> true) : events.removeAll(unwanted);
+        List<ByteBuffer> unwanted = parseChannels(command);
+        return unwanted.isEmpty() ? subscriptions.removeIf(any -> true) : subscriptions.removeAll(unwanted);
     }
 
-    private static boolean isOfKeys(ByteBuffer channel) {
-        return channel.remaining() > KEY_EVENTS.length
-                && channel.slice(channel.position(), KEY_EVENTS.length).equals(ByteBuffer.wrap(KEY_EVENTS));
+    private static boolean isKeyspaceChannel(ByteBuffer channel) {
+        return channel.remaining() > KEYSPACE_PREFIX.length
+                && channel.slice(channel.position(), KEYSPACE_PREFIX.length).equals(ByteBuffer.wrap(KEYSPACE_PREFIX));
     }
 
     @Override
@@ -197,13 +205,13 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
     protected List<RedisFuture<Void>> resubscribe() {
         onReconnect.run();
         List<RedisFuture<Void>> all = new ArrayList<>(super.resubscribe());
-        for (ByteBuffer channel : wanted) {
+        for (ByteBuffer channel : shardChannels) {
             all.add(async().ssubscribe((K[]) new Object[] {codec.decodeKey(channel.duplicate())}));
         }
         return all;
     }
 
-    private static List<ByteBuffer> channels(RedisCommand<?, ?, ?> command) {
+    private static List<ByteBuffer> parseChannels(RedisCommand<?, ?, ?> command) {
         List<ByteBuffer> channels = new ArrayList<>();
         if (command.getArgs() == null) {
             return channels;

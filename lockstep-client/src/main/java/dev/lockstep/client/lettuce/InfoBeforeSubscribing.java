@@ -4,8 +4,9 @@ import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.ProtocolKeyword;
 
 /**
- * The client's own INFO on a Pub/Sub connection that has reconnected. The server knows of no subscription yet, but Lettuce does, and so
- * allows little but PING with RESP2. It goes by the name.
+ * A command keyword that sends INFO but presents itself to Lettuce as PING. It identifies the server after a Pub/Sub connection has
+ * reconnected. The server has no subscriptions at that point, but Lettuce still considers the connection subscribed, and with RESP2 rejects
+ * nearly every command name except PING.
  */
 record InfoBeforeSubscribing() implements ProtocolKeyword {
 

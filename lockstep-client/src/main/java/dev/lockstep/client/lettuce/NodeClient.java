@@ -61,7 +61,7 @@ public final class NodeClient implements AutoCloseable {
     private static final class Client extends LentClient {
 
         Client(ClientResources resources) {
-            super(resources, OfApplication::new);
+            super(resources, ApplicationLatencyRecorder::new);
         }
 
         @Override

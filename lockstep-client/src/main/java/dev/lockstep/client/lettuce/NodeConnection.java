@@ -1,7 +1,7 @@
 package dev.lockstep.client.lettuce;
 
 import dev.lockstep.client.internal.runtime.Connection;
-import dev.lockstep.topology.internal.Patience;
+import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.lettuce.core.StatefulRedisConnectionImpl;
 import io.lettuce.core.api.push.PushListener;
 import io.lettuce.core.codec.ByteArrayCodec;
@@ -18,7 +18,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One socket to one node. It takes finished commands, whatever their codec. {@link Connection} says which thread may call what.
+ * A Lettuce connection to one node that never reconnects. It accepts fully built commands of any codec. Only the event loop may set hooks
+ * or call {@code writeTogether}.
  *
  * <p>When the socket is lost, the loss hook runs first. Lettuce then fails the unanswered commands in order.
  */
@@ -41,12 +42,12 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
 
     /** The socket's event loop. It is known once the socket is connected, and never changes. */
     public EventLoop eventLoop() {
-        EventLoop known = eventLoop;
-        if (known == null) {
-            known = writer.eventLoop();
-            eventLoop = known;
+        EventLoop cached = eventLoop;
+        if (cached == null) {
+            cached = writer.eventLoop();
+            eventLoop = cached;
         }
-        return known;
+        return cached;
     }
 
     @Override
@@ -57,7 +58,7 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
     /** Netty polls its sockets before it takes up scheduled tasks. */
     @Override
     public void afterReading(Runnable task) {
-        Patience.on(eventLoop()).later(0, () -> {
+        StallAwareTimeout.schedulerOf(eventLoop()).schedule(0, () -> {
             if (writer.isActive()) {
                 task.run();
             }
@@ -95,11 +96,11 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
 
     /** The keys of an invalidation message; null if the message has no list of keys. */
     private static @Nullable List<ByteBuffer> keysIn(List<?> content) {
-        if (content.size() != 2 || !(content.get(1) instanceof List<?> named)) {
+        if (content.size() != 2 || !(content.get(1) instanceof List<?> elements)) {
             return null;
         }
         List<ByteBuffer> keys = new ArrayList<>();
-        for (Object key : named) {
+        for (Object key : elements) {
             if (!(key instanceof ByteBuffer bytes)) {
                 return null;
             }

@@ -40,7 +40,7 @@ final class NodeWriter implements RedisChannelWriter {
     }
 
     /** Extra bytes for the client's own commands, which the estimated length leaves out. */
-    private static final int ROOM_FOR_OWN = 256;
+    private static final int INTERNAL_COMMAND_BYTES = 256;
 
     private final DefaultEndpoint endpoint;
 
@@ -115,7 +115,7 @@ final class NodeWriter implements RedisChannelWriter {
         ChannelFuture writing =
                 endpoint.getClientResources().commandLatencyRecorder().isEnabled()
                         ? channel.write(commands)
-                        : writePastLettuce(channel, commands, length);
+                        : writeBypassingEncoder(channel, commands, length);
         writing.addListener(written -> {
             if (!written.isSuccess()) {
                 writeFailed = true; // a later EXEC would run a part of its transaction
@@ -132,7 +132,7 @@ final class NodeWriter implements RedisChannelWriter {
      * Does the work of Lettuce's handler and encoder for a list of commands. Those two would make a set of the commands and a listener
      * for each, which takes most of the event loop's time for a write.
      */
-    private static ChannelFuture writePastLettuce(
+    private static ChannelFuture writeBypassingEncoder(
             Channel channel, List<? extends RedisCommand<?, ?, ?>> commands, int length) {
         ChannelHandlerContext encoder = channel.pipeline().context(CommandEncoder.class);
         CommandHandler handler = channel.pipeline().get(CommandHandler.class);
@@ -141,7 +141,7 @@ final class NodeWriter implements RedisChannelWriter {
         }
         ByteBuf message;
         try {
-            message = channel.alloc().ioBuffer(length + ROOM_FOR_OWN);
+            message = channel.alloc().ioBuffer(length + INTERNAL_COMMAND_BYTES);
         } catch (OutOfMemoryError e) { // Netty's own limit for direct buffers
             return channel.newFailedFuture(e);
         }

@@ -22,7 +22,7 @@ public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
         void answered(ObservedCommand<?, ?, ?> reply);
 
         /** The command did not reach the socket, or the socket is lost. */
-        void failed(Throwable why);
+        void failed(Throwable cause);
 
         /** A sender that has encoded the command already may write those bytes. */
         default void encode(RedisCommand<?, ?, ?> command, ByteBuf buffer) {
@@ -52,7 +52,7 @@ public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
             }
 
             @Override
-            public void failed(Throwable why) {}
+            public void failed(Throwable cause) {}
         });
     }
 

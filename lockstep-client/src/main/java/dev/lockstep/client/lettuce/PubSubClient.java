@@ -22,7 +22,7 @@ import reactor.core.publisher.Mono;
 public final class PubSubClient implements AutoCloseable {
 
     /** Lettuce's default delay grows to 30 s, during which messages would be lost although the servers are back. */
-    private static final Delay RECONNECT =
+    private static final Delay RECONNECT_DELAY =
             Delay.exponential(Duration.ZERO, Duration.ofMillis(500), 2, TimeUnit.MILLISECONDS);
 
     private final ClientResources resources;
@@ -58,7 +58,7 @@ public final class PubSubClient implements AutoCloseable {
     public <K, V> CompletableFuture<FollowingPubSub<K, V>> connectAsync(RedisCodec<K, V> codec, RedisURI uri) {
         return client.connectPubSubAsync(codec, uri)
                 .toCompletableFuture()
-                .thenApply(made -> traced((FollowingPubSub<K, V>) made, uri));
+                .thenApply(connection -> traced((FollowingPubSub<K, V>) connection, uri));
     }
 
     private <K, V> FollowingPubSub<K, V> traced(FollowingPubSub<K, V> connection, RedisURI uri) {
@@ -76,7 +76,7 @@ public final class PubSubClient implements AutoCloseable {
         private volatile Function<RedisURI, CompletableFuture<?>> gate = uri -> CompletableFuture.completedFuture(null);
 
         Client(ClientResources resources) {
-            super(resources, OfApplication::new, RECONNECT);
+            super(resources, ApplicationLatencyRecorder::new, RECONNECT_DELAY);
         }
 
         @Override

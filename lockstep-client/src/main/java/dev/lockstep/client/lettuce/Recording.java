@@ -26,10 +26,10 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     }
 
     /** A string, or a nil. */
-    private static final class Text implements Event {
+    private static final class BulkString implements Event {
         private final byte @Nullable [] content;
 
-        Text(byte @Nullable [] content) {
+        BulkString(byte @Nullable [] content) {
             this.content = content;
         }
 
@@ -39,7 +39,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         }
     }
 
-    private record Whole(long value) implements Event {
+    private record IntegerValue(long value) implements Event {
         @Override
         public void play(CommandOutput<?, ?, ?> target) {
             target.set(value);
@@ -76,8 +76,8 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     }
 
     private final List<Event> events = new ArrayList<>();
-    private boolean substance;
-    private boolean gap;
+    private boolean hasContent;
+    private boolean hasNil;
 
     @SuppressWarnings("NullAway") // Lettuce's outputs start with a null result
     public Recording() {
@@ -92,12 +92,12 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     }
 
     /** The same, but passes each exception of {@code target} to {@code failed}, and continues. */
-    void replay(CommandOutput<?, ?, ?> target, Consumer<Throwable> failed) {
+    void replay(CommandOutput<?, ?, ?> target, Consumer<Throwable> onFailure) {
         for (Event event : events) {
             try {
                 event.play(target);
             } catch (Throwable e) {
-                failed.accept(e);
+                onFailure.accept(e);
             }
         }
     }
@@ -134,8 +134,8 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         for (int i = start; i < events.size(); i++) {
             if (events.get(i) instanceof End end && end.depth() == 1) {
                 Event first = events.get(start);
-                boolean nilOrZero = (first instanceof Text text && text.content == null)
-                        || (first instanceof Whole number && number.value() == 0);
+                boolean nilOrZero = (first instanceof BulkString text && text.content == null)
+                        || (first instanceof IntegerValue number && number.value() == 0);
                 elements.add(new Element(errorAt(start), nilOrZero));
                 start = i + 1;
             }
@@ -152,9 +152,9 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         Recording changed = new Recording();
         boolean done = false;
         for (Event event : events) {
-            boolean first = !done && event instanceof Text;
+            boolean first = !done && event instanceof BulkString;
             done |= first;
-            changed.events.add(first ? new Text(text.getBytes(StandardCharsets.US_ASCII)) : event);
+            changed.events.add(first ? new BulkString(text.getBytes(StandardCharsets.US_ASCII)) : event);
         }
         return changed;
     }
@@ -162,8 +162,8 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     /** Appends the content of another recording. */
     public void take(Recording other) {
         events.addAll(other.events);
-        substance = other.substance;
-        gap = other.gap;
+        hasContent = other.hasContent;
+        hasNil = other.hasNil;
         if (other.hasError()) {
             super.setError(other.getError());
         }
@@ -173,7 +173,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     public List<@Nullable ByteBuffer> strings() {
         List<@Nullable ByteBuffer> strings = new ArrayList<>();
         for (Event event : events) {
-            if (event instanceof Text text) {
+            if (event instanceof BulkString text) {
                 strings.add(wrap(text.content));
             }
         }
@@ -184,7 +184,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     public List<Long> numbers() {
         List<Long> numbers = new ArrayList<>();
         for (Event event : events) {
-            if (event instanceof Whole number) {
+            if (event instanceof IntegerValue number) {
                 numbers.add(number.value());
             }
         }
@@ -193,7 +193,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
 
     /** Whether nothing in the reply shows that the key exists: it has only nils, zeros, empty strings, empty lists, or an error. */
     public boolean isBare() {
-        return !substance || hasError();
+        return !hasContent || hasError();
     }
 
     /** Whether the reply's first string equals the text. */
@@ -209,50 +209,50 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
 
     /** Whether the reply has a nil in the place of a string. */
     public boolean hasGap() {
-        return gap;
+        return hasNil;
     }
 
     @Override
     public void set(@Nullable ByteBuffer bytes) {
         byte[] copy = copy(bytes);
-        noteText(copy);
-        events.add(new Text(copy));
+        updateFlags(copy);
+        events.add(new BulkString(copy));
     }
 
     @Override
     public void setSingle(@Nullable ByteBuffer bytes) {
         byte[] copy = copy(bytes);
-        noteText(copy);
+        updateFlags(copy);
         events.add(new Other(target -> target.setSingle(wrap(copy))));
     }
 
-    private void noteText(byte @Nullable [] copy) {
-        gap |= copy == null;
-        substance |= copy != null && copy.length > 0;
+    private void updateFlags(byte @Nullable [] copy) {
+        hasNil |= copy == null;
+        hasContent |= copy != null && copy.length > 0;
     }
 
     @Override
     public void setBigNumber(@Nullable ByteBuffer bytes) {
         byte[] copy = copy(bytes);
-        substance = true;
+        hasContent = true;
         events.add(new Other(target -> target.setBigNumber(wrap(copy))));
     }
 
     @Override
     public void set(long integer) {
-        substance |= integer != 0 && integer != -2; // -2 is the TTL of a missing key
-        events.add(new Whole(integer));
+        hasContent |= integer != 0 && integer != -2; // -2 is the TTL of a missing key
+        events.add(new IntegerValue(integer));
     }
 
     @Override
     public void set(double number) {
-        substance = true;
+        hasContent = true;
         events.add(new Other(target -> target.set(number)));
     }
 
     @Override
     public void set(boolean value) {
-        substance |= value;
+        hasContent |= value;
         events.add(new Other(target -> target.set(value)));
     }
 

@@ -1,8 +1,8 @@
 package dev.lockstep.client.lettuce;
 
-/** A command for which the calling thread blocks. */
+/** Marks a command whose calling thread blocks until it completes: a synchronous call, or part of a batch. */
 public interface Waited {
 
-    /** Whether the thread waits for this command only. */
+    /** True for a synchronous call, and false for part of a batch. */
     boolean isAlone();
 }

@@ -6,32 +6,35 @@ import io.lettuce.core.protocol.RedisCommand;
 /** A command that runs a hook when it ends, before its caller sees the result. */
 public final class WatchedCommand<K, V, T> extends CommandWrapper<K, V, T> {
 
-    private final Runnable ended;
+    private final Runnable onCompleted;
 
-    /** @param ended may run more than once */
-    public WatchedCommand(RedisCommand<K, V, T> command, Runnable ended) {
+    /** @param onCompleted may run more than once */
+    public WatchedCommand(RedisCommand<K, V, T> command, Runnable onCompleted) {
         super(command);
-        this.ended = ended;
+        this.onCompleted = onCompleted;
     }
 
     @Override
     public void complete() {
-        ended.run();
+        onCompleted.run();
         super.complete();
     }
 
     @Override
-    public boolean completeExceptionally(Throwable why) {
-        ended.run();
-        return super.completeExceptionally(why);
+    public boolean completeExceptionally(Throwable cause) {
+        onCompleted.run();
+        return super.completeExceptionally(cause);
     }
 
-    /** A caller cancels the inner command, which runs no hook. The sweep of deadlines polls this method, and so notices that. */
+    /**
+     * Also runs the hook, since a caller cancels the inner command directly. The client's timeout check polls this method, and so notices
+     * that.
+     */
     @Override
     public boolean isDone() {
         boolean done = super.isDone();
         if (done) {
-            ended.run();
+            onCompleted.run();
         }
         return done;
     }

@@ -62,12 +62,13 @@ final class Availability {
         int shard = request.ranOn.shard;
         if (Commands.hasKeys(request.words)) {
             boolean isRepair = request.words.get(0).equals("UNLINK");
-            unpositioned.add(new Reply(isRepair ? null : socket, shard, isRepair ? null : request.words, world.now()));
+            unpositioned.add(
+                    new Reply(isRepair ? null : socket, shard, isRepair ? null : request.words, world.nowNanos()));
         } else if (request.words.contains("KILL")) {
             greeted.remove(socket); // the greeting is repeated after a fence
         } else if (request.words.equals(List.of("INFO", "replication"))) {
             if (greeted.add(socket)) {
-                unpositioned.add(new Reply(socket, shard, null, world.now()));
+                unpositioned.add(new Reply(socket, shard, null, world.nowNanos()));
             } else if (request.ranOn == servers.primaries[shard] && !isProbe(request)) {
                 knownHistories.add(request.history);
                 unpositioned.removeIf(
@@ -91,7 +92,7 @@ final class Availability {
     }
 
     private void watch(Operation read, long answerableNanos) {
-        world.later(INTERVAL_NANOS, () -> {
+        world.schedule(INTERVAL_NANOS, () -> {
             if (!read.isOpen()) {
                 return;
             }

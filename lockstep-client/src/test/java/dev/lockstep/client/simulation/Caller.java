@@ -112,7 +112,7 @@ final class Caller {
 
     void start(int calls) {
         left = calls;
-        world.later(world.upTo(5 * World.MILLIS), this::act);
+        world.schedule(world.upTo(5 * World.MILLIS), this::act);
     }
 
     private void act() {
@@ -167,7 +167,7 @@ final class Caller {
                     + token.replaceAll("~0+(?=\\d)", "~"));
             use(client.newSession());
             sight.hasToken = true;
-            sight.seen.addAll(theirs.forToken(count, world.now()));
+            sight.seen.addAll(theirs.forToken(count, world.nowNanos()));
             sight.session.continueFrom(SessionToken.parse(token));
         } catch (StaleReadException noPrimary) {
             world.say(() -> other + " has no token");
@@ -181,7 +181,7 @@ final class Caller {
                     .whenComplete((value, failure) -> exclusive.close());
             actAgainIf(!simulation.callersWait);
         } catch (NoPrimaryException e) {
-            world.later(0, this::act);
+            world.schedule(0, this::act);
         }
     }
 
@@ -246,7 +246,7 @@ final class Caller {
 
     private void actAgainIf(boolean due) {
         if (due && left > 0) {
-            world.later(world.upTo(world.oneIn(3) ? 25 * World.MILLIS : 200 * World.MICROS), this::act);
+            world.schedule(world.upTo(world.oneIn(3) ? 25 * World.MILLIS : 200 * World.MICROS), this::act);
         }
     }
 

@@ -166,16 +166,16 @@ final class Client {
                 learns == Learns.BY_LISTENER ? new FullListener() : new Listener(),
                 learns == Learns.BY_EXCEPTION ? OnRollback.FAIL : OnRollback.REPORT);
         if (topology instanceof Watcher model) {
-            world.later(0, model::poll); // after any fault with which it starts
+            world.schedule(0, model::poll); // after any fault with which it starts
         }
     }
 
     private boolean callsWait() {
-        return lockstep.routes().all().isEmpty() || lockstep.callsWait();
+        return lockstep.routes().shards().isEmpty() || lockstep.callsWait();
     }
 
     boolean isConnected() {
-        return lockstep.routes().trouble() == null;
+        return lockstep.routes().waitReason() == null;
     }
 
     private void follow(Topology topology) {
@@ -197,7 +197,7 @@ final class Client {
     }
 
     void subscribe() {
-        follower = new Follower(world, this, lockstep.routes().all().get(0));
+        follower = new Follower(world, this, lockstep.routes().shards().get(0));
         lockstep.routes().onNewPrimary = follower::follow;
     }
 
@@ -211,11 +211,11 @@ final class Client {
             server.dials++;
         }
         boolean answers = server != null && reaches(server);
-        world.later(
+        world.schedule(
                 answers ? world.upTo(World.MILLIS) : deployment.connectTimeout().toNanos(), () -> {
                     if (server == null || !reaches(server)) {
                         connected.completeExceptionally(TIMED_OUT);
-                    } else if (!(server.alive || proxied) || (front && world.now() < endpoint.refusesUntil)) {
+                    } else if (!(server.alive || proxied) || (front && world.nowNanos() < endpoint.refusesUntil)) {
                         connected.completeExceptionally(REFUSED);
                     } else {
                         connected.complete(new Socket(world, server, this, ++connections));
@@ -245,7 +245,7 @@ final class Client {
     /** A server that shows no history has answered a command with keys. */
     void servedBy(Server server, Socket.Request request) {
         if (server.everPrimary && server != servers.primaries[0]) {
-            usedFormerPrimaryAt = world.now();
+            usedFormerPrimaryAt = world.nowNanos();
         }
         if (request.words.get(0).equals("GET")) {
             fetchedAt.merge(request.words.get(1), request.sentAt, Math::max);
@@ -253,7 +253,7 @@ final class Client {
     }
 
     boolean reaches(Server server) {
-        return world.now() >= cutOffUntil[server.number];
+        return world.nowNanos() >= cutOffUntil[server.number];
     }
 
     void cutOff(Server server, long until) {
@@ -312,7 +312,7 @@ final class Client {
         @Override
         public void onFailover(Failover failover) {
             world.say(() -> Client.this + " reports a failover to " + failover.to());
-            caughtUpAt = world.now();
+            caughtUpAt = world.nowNanos();
             if (servers.endpoint == null) {
                 Server primary = servers.at(failover.to());
                 reported[primary.shard] = primary.term();
@@ -320,7 +320,7 @@ final class Client {
             }
             // The address does not say which server that is.
             // One that was promoted again has a number after its run ID.
-            reportedRunId = lockstep.routes().all().get(0).primary.process().replaceFirst("#.*", "");
+            reportedRunId = lockstep.routes().shards().get(0).primary.serverId().replaceFirst("#.*", "");
             reported[0] = servers.all.stream()
                     .filter(server -> server.runId.equals(reportedRunId))
                     .map(Server::term)
@@ -331,7 +331,7 @@ final class Client {
         @Override
         public void onWritesLost(LostWrites lost) {
             world.say(() -> Client.this + " reports " + lost);
-            losses.add(new Loss(world.now(), lost));
+            losses.add(new Loss(world.nowNanos(), lost));
             if (promises != null) {
                 promises.reported(Client.this, 14);
             }
@@ -342,11 +342,11 @@ final class Client {
         @Override
         public void onRollback(Rollback rollback) {
             Sight sight = rollback.session() == null ? shared : sessions.get(rollback.session());
-            if (sight.rolledBackAt != world.now()) {
+            if (sight.rolledBackAt != world.nowNanos()) {
                 // In no particular order among the sessions, so the story names none.
                 world.say(() -> Client.this + " reports a rollback to one of its sessions");
             }
-            sight.rolledBackAt = world.now();
+            sight.rolledBackAt = world.nowNanos();
             promises.reported(Client.this, 4);
         }
     }

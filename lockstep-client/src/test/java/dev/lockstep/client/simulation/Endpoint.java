@@ -116,10 +116,10 @@ final class Endpoint {
     }
 
     Server target() {
-        if (world.now() >= servers.announcedAt[0]) {
+        if (world.nowNanos() >= servers.announcedAt[0]) {
             target = servers.primaries[0];
         }
-        return world.now() < straysUntil ? stray : target;
+        return world.nowNanos() < straysUntil ? stray : target;
     }
 
     void stray(Server to, long until) {
@@ -134,7 +134,7 @@ final class Endpoint {
         if (!Commands.hasKeys(request.words)) {
             return Commands.execute(upstream, socket, request);
         }
-        int trouble = world.now() < failsUntil ? world.below(4) : -1;
+        int trouble = world.nowNanos() < failsUntil ? world.below(4) : -1;
         if (!request.blocked && (!upstream.alive || trouble == 0)) {
             return new Commands.Error("no upstream host");
         }

@@ -88,7 +88,7 @@ final class Faults {
 
     private void after(long nanos, Runnable step) {
         pending++;
-        world.later(nanos, () -> {
+        world.schedule(nanos, () -> {
             pending--;
             step.run();
         });
@@ -197,7 +197,7 @@ final class Faults {
 
     private boolean cutOff(Client client, Server server, long lasts) {
         world.say(() -> "FAULT: " + client + " cannot reach " + server + " for " + lasts / MILLIS + " ms");
-        client.cutOff(server, world.now() + lasts);
+        client.cutOff(server, world.nowNanos() + lasts);
         after(lasts, () -> {});
         return true;
     }
@@ -212,7 +212,7 @@ final class Faults {
         boolean requests = world.oneIn(2);
         world.say(() -> "FAULT: " + socket + " swallows " + (requests ? "requests" : "replies") + " for "
                 + nanos / MILLIS + " ms");
-        socket.stall(requests ? world.now() + nanos : 0, requests ? 0 : world.now() + nanos);
+        socket.stall(requests ? world.nowNanos() + nanos : 0, requests ? 0 : world.nowNanos() + nanos);
         after(nanos, () -> {});
         return true;
     }
@@ -221,7 +221,7 @@ final class Faults {
     private boolean reset(Server server, long lasts) {
         world.say(() -> "FAULT: the connections to " + server + " stall, and are then reset");
         List<Socket> sockets = List.copyOf(server.sockets);
-        long end = world.now() + lasts;
+        long end = world.nowNanos() + lasts;
         sockets.forEach(socket -> socket.stall(world.oneIn(3) ? 0 : end, end));
         after(world.upTo(lasts / 2), () -> sockets.forEach(Socket::drop));
         after(lasts, () -> {});
@@ -249,7 +249,7 @@ final class Faults {
 
     private boolean refuse(long lasts) {
         world.say(() -> "FAULT: the endpoint refuses new connections for " + lasts / MILLIS + " ms");
-        servers.endpoint.refusesUntil = world.now() + lasts;
+        servers.endpoint.refusesUntil = world.nowNanos() + lasts;
         after(lasts, () -> {});
         return true;
     }
@@ -263,7 +263,7 @@ final class Faults {
         long back = 100 * MILLIS + world.upTo(200 * MILLIS);
         after(back, () -> {
             world.say(() -> "FAULT: the endpoint leads to " + old + " for " + lasts / MILLIS + " ms");
-            servers.endpoint.stray(old, world.now() + lasts);
+            servers.endpoint.stray(old, world.nowNanos() + lasts);
             if (world.oneIn(2)) {
                 servers.primaries[0].closeConnections();
             }
@@ -273,7 +273,7 @@ final class Faults {
 
     private boolean failAtProxy(long lasts) {
         world.say(() -> "FAULT: the proxy fails commands for " + lasts / MILLIS + " ms");
-        servers.endpoint.failsUntil = world.now() + lasts;
+        servers.endpoint.failsUntil = world.nowNanos() + lasts;
         after(lasts, () -> {});
         return true;
     }

@@ -59,7 +59,7 @@ final class Fleet {
         Server primary = servers.primaries[0];
         Deployment deployment = Deployment.parse("redis://" + (outage.hidden ? Endpoint.ADDRESS : primary.address));
         for (int i = 0; i < CLIENTS; i++) {
-            world.later(
+            world.schedule(
                     world.upTo(SECOND),
                     () -> clients.add(
                             new Client(servers, null, clients.size() + 1, LIMITS, Client.Learns.NEVER, deployment)));

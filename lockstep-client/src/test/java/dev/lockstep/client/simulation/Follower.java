@@ -1,7 +1,7 @@
 package dev.lockstep.client.simulation;
 
-import dev.lockstep.client.internal.link.Landing;
-import dev.lockstep.client.internal.path.Subscriber;
+import dev.lockstep.client.internal.link.ReachedServer;
+import dev.lockstep.client.internal.path.PubSubServerCheck;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorReplies;
@@ -13,7 +13,7 @@ import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
 import java.util.concurrent.CompletableFuture;
 
-/** A client's Pub/Sub connection: the real {@link Subscriber}, and what {@code PubSubs} and Lettuce do around it. */
+/** A client's Pub/Sub connection: the real {@link PubSubServerCheck}, and what {@code PubSubConnections} and Lettuce do around it. */
 final class Follower {
 
     private static final long PAUSE = 20 * World.MILLIS;
@@ -24,39 +24,41 @@ final class Follower {
     private final World world;
     private final Client client;
     private final ShardRoute shard;
-    private final Subscriber subscriber;
+    private final PubSubServerCheck subscriber;
     private NodeAddress address;
 
     Follower(World world, Client client, ShardRoute shard) {
         this.world = world;
         this.client = client;
         this.shard = shard;
-        this.subscriber = new Subscriber(() -> shard, this::disconnect);
+        this.subscriber = new PubSubServerCheck(() -> shard, this::disconnect);
         this.address = shard.primary.target();
         dial();
     }
 
     private void dial() {
-        if (shard.primary.process() == null) {
-            world.later(PAUSE, this::dial);
+        if (shard.primary.serverId() == null) {
+            world.schedule(PAUSE, this::dial);
             return;
         }
         NodeAddress to = address;
         client.connect(to).whenComplete((made, failure) -> {
             if (made == null) {
-                world.later(PAUSE, this::dial);
+                world.schedule(PAUSE, this::dial);
                 return;
             }
             socket = (Socket) made;
             world.say(() -> client + " subscribes on " + made);
             made.onLoss(() -> {
                 socket = null;
-                world.later(World.MILLIS, this::dial);
+                world.schedule(World.MILLIS, this::dial);
             });
-            subscriber.dialled();
+            subscriber.onConnected();
             info("server")
-                    .thenCombine(info("replication"), (server, replication) -> Landing.of(address, server, replication))
-                    .thenAccept(subscriber::landed);
+                    .thenCombine(
+                            info("replication"),
+                            (server, replication) -> ReachedServer.of(address, server, replication))
+                    .thenAccept(subscriber::onServerIdentified);
         });
     }
 
@@ -65,7 +67,7 @@ final class Follower {
         AsyncCommand<String, String, String> reply = new AsyncCommand<>(
                 new Command<>(CommandType.INFO, new StatusOutput<>(text), new CommandArgs<>(text).add(section)));
         socket.write(reply);
-        return ErrorReplies.ifOffered(reply);
+        return ErrorReplies.nullIfUnsupported(reply);
     }
 
     private void disconnect() {
@@ -78,10 +80,10 @@ final class Follower {
     void follow() {
         NodeAddress to = shard.primary.target();
         if (to.equals(address)) {
-            subscriber.follow();
+            subscriber.verify();
         } else {
             address = to;
-            subscriber.movedTo(to);
+            subscriber.onPrimaryAddressChanged(to);
         }
     }
 }

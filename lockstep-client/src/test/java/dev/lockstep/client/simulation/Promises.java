@@ -47,14 +47,15 @@ final class Promises {
     void called(Operation call, Duration timeout) {
         world.say(() -> call + " begins");
         call.caller.client.availability.called(call);
-        world.later(timeout.toNanos() + 1, () -> require(!call.isOpen(), 7, () -> call + " has outlived its timeout"));
+        world.schedule(
+                timeout.toNanos() + 1, () -> require(!call.isOpen(), 7, () -> call + " has outlived its timeout"));
     }
 
     void held(Operation call) {
         call.held = call.kind != Operation.Kind.MGET && call.kind != Operation.Kind.NEAR_GET;
         Client client = call.caller.client;
         // A cluster has a limit for each shard, and one for the moving slots.
-        int limit = client.limits.heldCalls() * (servers.cluster ? servers.primaries.length + 1 : 1);
+        int limit = client.limits.maxHeldCalls() * (servers.cluster ? servers.primaries.length + 1 : 1);
         if (client.pendingTasks == 0 && limit < client.operations.size()) {
             long held = client.operations.stream()
                     .filter(other -> other.held && !other.onWire && other.isOpen())
@@ -70,7 +71,7 @@ final class Promises {
             boolean newer = deleted != null
                     && deleted.caller.client == client
                     && isShared(deleted)
-                    && deleted.calledAt > client.repairAnnouncedAt(write.key, world.now())
+                    && deleted.calledAt > client.repairAnnouncedAt(write.key, world.nowNanos())
                     && write.replaced.epoch == write.epoch;
             require(!newer, 9, () -> "a repair has deleted what the later " + deleted + " wrote");
             return;
@@ -156,10 +157,10 @@ final class Promises {
                 () -> reply.server() + " has answered " + call + ", while " + client + " uses another primary");
         long replacedAt = client.replacedAt.getOrDefault(reply.history, Long.MAX_VALUE);
         require(
-                call.calledAt <= replacedAt || world.now() - replacedAt >= UNTIL_OLDER_HISTORY,
+                call.calledAt <= replacedAt || world.nowNanos() - replacedAt >= UNTIL_OLDER_HISTORY,
                 12,
                 () -> reply.server() + " has answered " + call + ", although its successor had answered before");
-        client.replacedAt.putIfAbsent(reply.parentHistory, world.now());
+        client.replacedAt.putIfAbsent(reply.parentHistory, world.nowNanos());
     }
 
     /** Whether the call uses the connection that all callers share. */
@@ -169,7 +170,7 @@ final class Promises {
 
     void ended(Operation call, Object result, Throwable failure) {
         world.say(() -> call + " ends with " + (failure == null ? result : failure));
-        call.endedAt = world.now();
+        call.endedAt = world.nowNanos();
         call.failure = failure;
         if (failure != null) {
             judgeFailure(call, failure);
@@ -197,16 +198,16 @@ final class Promises {
     }
 
     private void judgeFailure(Operation call, Throwable failure) {
-        boolean timedOut = world.now() - call.calledAt >= call.caller.timeout.toNanos() - MAY_END_EARLY;
+        boolean timedOut = world.nowNanos() - call.calledAt >= call.caller.timeout.toNanos() - MAY_END_EARLY;
         Client client = call.caller.client;
-        long refusedAt = call.kind == Operation.Kind.MGET ? call.calledAt : world.now(); // at the earliest
+        long refusedAt = call.kind == Operation.Kind.MGET ? call.calledAt : world.nowNanos(); // at the earliest
         long open = client.operations.stream()
                 .filter(other -> other.endedAt >= refusedAt - MAY_END_EARLY)
                 .count();
         boolean mayBeFull = 2 * open
-                > client.limits.heldCalls(); // An MGET may count twice, and an ended call until the next sweep.
+                > client.limits.maxHeldCalls(); // An MGET may count twice, and an ended call until the next sweep.
         if (client.learns.isByException() && isRollback(failure)) {
-            call.sight.rolledBackAt = world.now();
+            call.sight.rolledBackAt = world.nowNanos();
             reported(client, 4);
         } else if (isRefused(call)) {
             require(

@@ -126,7 +126,7 @@ final class Server {
 
     Write write(Write replaced, String key, String value, Operation operation) {
         offset += backlog ? 10 : 0;
-        Write write = new Write(this, replaced, key, value, operation, world.now());
+        Write write = new Write(this, replaced, key, value, operation, world.nowNanos());
         append(write);
         servers.written(write);
         return write;
@@ -194,7 +194,7 @@ final class Server {
     void syncSoon() {
         if (!syncing && follows != null) {
             syncing = true;
-            world.later(world.upTo(lag), this::sync);
+            world.schedule(world.upTo(lag), this::sync);
         }
     }
 
@@ -243,7 +243,7 @@ final class Server {
         world.say(() -> this + " begins a full resynchronisation with " + primary);
         loading = true;
         String process = runId;
-        world.later(world.upTo(10 * World.MILLIS), () -> load(primary, process));
+        world.schedule(world.upTo(10 * World.MILLIS), () -> load(primary, process));
     }
 
     private void load(Server primary, String process) {
@@ -271,7 +271,7 @@ final class Server {
     private void acknowledge() {
         if (linkUp && runs() && side == follows.side) {
             acknowledged = offset;
-            acknowledgedAt = world.now();
+            acknowledgedAt = world.nowNanos();
         }
     }
 
@@ -289,14 +289,14 @@ final class Server {
         List<AttachedReplica> lines = new ArrayList<>(2);
         for (Server other : servers.ofShard(shard)) {
             if (isPrimary() && other.follows == this && other.alive && (other.linkUp || other.loading)) {
-                if (world.now() - other.acknowledgedAt >= SECOND) {
+                if (world.nowNanos() - other.acknowledgedAt >= SECOND) {
                     other.acknowledge();
                 }
                 lines.add(new AttachedReplica(
                         other.address,
                         other.linkUp,
                         other.linkUp ? other.acknowledged : 0,
-                        (world.now() - other.acknowledgedAt) / SECOND));
+                        (world.nowNanos() - other.acknowledgedAt) / SECOND));
             }
         }
         return lines;

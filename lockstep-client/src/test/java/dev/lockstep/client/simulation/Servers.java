@@ -155,7 +155,7 @@ final class Servers {
         replica.epoch = primaries[replica.shard].epoch + 1;
         everSplit |= primaries[replica.shard].alive;
         primaries[replica.shard] = replica;
-        announcedAt[replica.shard] = world.now() + world.upTo(100 * World.MILLIS);
+        announcedAt[replica.shard] = world.nowNanos() + world.upTo(100 * World.MILLIS);
         configEpochs[replica.shard] = maxEpoch() + 1;
         promotedAgain |= replica.wasPrimary;
         gossip(replica);
@@ -204,7 +204,7 @@ final class Servers {
         for (Server server : all) {
             server.syncSoon();
             server.sockets.forEach(socket -> socket.serveSoon(world.upTo(World.MILLIS)));
-            world.later(world.upTo(60 * World.MILLIS), () -> reconfigure(server));
+            world.schedule(world.upTo(60 * World.MILLIS), () -> reconfigure(server));
         }
     }
 

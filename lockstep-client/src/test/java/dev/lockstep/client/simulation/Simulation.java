@@ -136,8 +136,8 @@ final class Simulation {
 
     /** Lets time pass until the condition holds. False if that takes too long. */
     private boolean within(Duration patience, BooleanSupplier condition) {
-        long end = world.now() + patience.toNanos();
-        world.runUntil(() -> condition.getAsBoolean() || world.now() >= end);
+        long end = world.nowNanos() + patience.toNanos();
+        world.runUntil(() -> condition.getAsBoolean() || world.nowNanos() >= end);
         return condition.getAsBoolean();
     }
 
@@ -154,12 +154,12 @@ final class Simulation {
     /** One more call may still meet the end of a fault: a rollback that is yet to be thrown, or a connection that is closed late. */
     private boolean succeeds(Caller caller, Operation.Kind kind) {
         boolean spreads = servers.endpoint != null && servers.endpoint.kind == Endpoint.Kind.SPREADS;
-        long end = world.now() + (spreads ? SLOW_DIALS : PATIENCE).toNanos();
+        long end = world.nowNanos() + (spreads ? SLOW_DIALS : PATIENCE).toNanos();
         while (true) {
             CompletableFuture<?> call = caller.callPatiently(kind, world.oneOf(Servers.KEYS));
             world.runUntil(call::isDone);
             boolean mayFail = spreads || !kind.isRead() || caller.client.learns.isByException();
-            if (!call.isCompletedExceptionally() || !mayFail || world.now() >= end || world.broken() != null) {
+            if (!call.isCompletedExceptionally() || !mayFail || world.nowNanos() >= end || world.broken() != null) {
                 return !call.isCompletedExceptionally();
             }
         }
@@ -186,7 +186,7 @@ final class Simulation {
     }
 
     Operation begin(Caller caller, Operation.Kind kind, List<String> keys) {
-        Operation operation = new Operation(++calls, caller, kind, keys, world.now());
+        Operation operation = new Operation(++calls, caller, kind, keys, world.nowNanos());
         caller.client.operations.add(operation);
         promises.called(operation, calm ? PATIENCE : caller.timeout);
         if (faultsAt.get(calls)) {

@@ -21,7 +21,7 @@ final class Socket implements Connection {
         final RedisCommand<?, ?, ?> command;
         final List<String> words;
         final Operation operation;
-        final long sentAt = world.now();
+        final long sentAt = world.nowNanos();
         boolean blocked;
         Object reply;
         Write written;
@@ -62,9 +62,9 @@ final class Socket implements Connection {
         }
 
         boolean blocksFor(double seconds) {
-            blockedSince = blocked ? blockedSince : world.now();
+            blockedSince = blocked ? blockedSince : world.nowNanos();
             blocked = true;
-            return world.now() - blockedSince < seconds * 1e9;
+            return world.nowNanos() - blockedSince < seconds * 1e9;
         }
     }
 
@@ -106,7 +106,7 @@ final class Socket implements Connection {
         this.server = server;
         this.client = client;
         this.id = id;
-        this.openedAt = world.now();
+        this.openedAt = world.nowNanos();
         Endpoint endpoint = server.servers.endpoint;
         this.proxy = endpoint != null && endpoint.kind == Endpoint.Kind.PROXY ? endpoint : null;
         server.sockets.add(this);
@@ -145,9 +145,9 @@ final class Socket implements Connection {
 
     @Override
     public void execute(Runnable task) {
-        lastTaskAt = Math.max(lastTaskAt, world.now() + world.upTo(60 * World.MICROS));
+        lastTaskAt = Math.max(lastTaskAt, world.nowNanos() + world.upTo(60 * World.MICROS));
         client.pendingTasks++;
-        world.later(lastTaskAt - world.now(), () -> {
+        world.schedule(lastTaskAt - world.nowNanos(), () -> {
             client.pendingTasks--;
             task.run();
         });
@@ -206,7 +206,7 @@ final class Socket implements Connection {
     public void drop() {
         // Another thread closes an exclusive connection, so a busy event loop may read a reply first.
         if (world.focuses("late-close") && awaitsExclusiveReply()) {
-            world.later(world.upTo(300 * World.MILLIS), this::dropNow);
+            world.schedule(world.upTo(300 * World.MILLIS), this::dropNow);
         } else {
             dropNow();
         }
@@ -245,7 +245,7 @@ final class Socket implements Connection {
     }
 
     boolean isStalled() {
-        return dropped || world.now() < Math.max(requestsStallUntil, repliesStallUntil);
+        return dropped || world.nowNanos() < Math.max(requestsStallUntil, repliesStallUntil);
     }
 
     /** The server drops what it has not read. Replies that it has not yet written may get lost too. */
@@ -275,7 +275,7 @@ final class Socket implements Connection {
     void serveSoon(long after) {
         if (!serving && !closedAtServer && (dropped || !toServer.isEmpty())) {
             serving = true;
-            world.later(after + latency(), serve);
+            world.schedule(after + latency(), serve);
         }
     }
 
@@ -285,8 +285,8 @@ final class Socket implements Connection {
 
     private void serve() {
         serving = false;
-        if (world.now() < requestsStallUntil) {
-            serveSoon(requestsStallUntil - world.now());
+        if (world.nowNanos() < requestsStallUntil) {
+            serveSoon(requestsStallUntil - world.nowNanos());
             return;
         }
         while (isServed() && !toServer.isEmpty()) {
@@ -317,7 +317,7 @@ final class Socket implements Connection {
                 client.servedBy(server, request);
             }
             if (request.words.get(0).equals("UNLINK") && request.reply instanceof Long) {
-                request.words.forEach(key -> client.repairedAt.put(key, world.now()));
+                request.words.forEach(key -> client.repairedAt.put(key, world.nowNanos()));
             }
             if (world.tellsStory()) {
                 say(request);
@@ -349,14 +349,14 @@ final class Socket implements Connection {
     private void deliverSoon(long after) {
         if (!delivering && !lost) {
             delivering = true;
-            world.later(after + latency(), deliver);
+            world.schedule(after + latency(), deliver);
         }
     }
 
     private void deliver() {
         delivering = false;
-        if (world.now() < repliesStallUntil) {
-            deliverSoon(repliesStallUntil - world.now());
+        if (world.nowNanos() < repliesStallUntil) {
+            deliverSoon(repliesStallUntil - world.nowNanos());
             return;
         }
         while (!lost && !toClient.isEmpty()) {

@@ -47,10 +47,10 @@ final class Watcher implements TopologySource {
     }
 
     private void pollIn(long nanos) {
-        long at = world.now() + nanos;
+        long at = world.nowNanos() + nanos;
         if (at < nextPollAt) {
             nextPollAt = at;
-            world.later(nanos, () -> {
+            world.schedule(nanos, () -> {
                 if (nextPollAt == at) {
                     poll();
                 }
@@ -71,7 +71,7 @@ final class Watcher implements TopologySource {
             boolean stands = leads(believed[shard]);
             if (primary.epoch > epochs[shard]
                     && leads(primary)
-                    && (!stands || world.now() >= servers.announcedAt[shard])) {
+                    && (!stands || world.nowNanos() >= servers.announcedAt[shard])) {
                 believed[shard] = primary;
                 epochs[shard] = primary.epoch;
                 changed = true;
@@ -134,8 +134,8 @@ final class Watcher implements TopologySource {
             shards.add(new Shard("shard-" + primary.shard, slots, configEpochs[primary.shard], first, replicas));
         }
         Topology next = new Topology(++versions, shards);
-        lastPublishAt = Math.max(lastPublishAt, world.now() + world.upTo(versions == 1 ? 0 : 2 * World.MILLIS));
-        world.later(lastPublishAt - world.now(), () -> {
+        lastPublishAt = Math.max(lastPublishAt, world.nowNanos() + world.upTo(versions == 1 ? 0 : 2 * World.MILLIS));
+        world.schedule(lastPublishAt - world.nowNanos(), () -> {
             world.say(() ->
                     client + " learns " + shards.stream().map(Watcher::brief).toList());
             current = next;
@@ -149,7 +149,7 @@ final class Watcher implements TopologySource {
     }
 
     @Override
-    public int slots() {
+    public int slotCount() {
         return servers.owners.length;
     }
 
@@ -164,49 +164,49 @@ final class Watcher implements TopologySource {
     }
 
     @Override
-    public String problem() {
+    public String discoveryError() {
         return "";
     }
 
     @Override
-    public NodeAddress known(NodeAddress named) {
+    public NodeAddress canonicalAddress(NodeAddress named) {
         return named;
     }
 
     @Override
-    public void suspect(NodeAddress node, String why) {
+    public void requestProbe(NodeAddress node, String why) {
         pollIn(World.MILLIS + world.upTo(4 * World.MILLIS));
     }
 
     @Override
-    public void learn(NodeAddress node, ReplicationInfo seen) {
+    public void reportInfo(NodeAddress node, ReplicationInfo seen) {
         ReplicationInfo known = nodes[servers.at(node).number].info();
         if (known == null
                 || known.role() != seen.role()
                 || !known.position().history().equals(seen.position().history())) {
-            suspect(node, "news");
+            requestProbe(node, "news");
         }
     }
 
     @Override
-    public void landed(NodeAddress address, boolean expected, ReplicationInfo seen) {
+    public void reportConnection(NodeAddress address, boolean expected, ReplicationInfo seen) {
         if (!expected) {
-            suspect(address, "another server");
+            requestProbe(address, "another server");
         }
     }
 
     @Override
-    public long dialPause() {
+    public long reconnectDelayNanos() {
         return 100 * World.MILLIS;
     }
 
     @Override
-    public long questionPause() {
+    public long pollDelayNanos() {
         return 0;
     }
 
     @Override
-    public boolean isGreeted() {
+    public boolean supportsHandshake() {
         return true;
     }
 

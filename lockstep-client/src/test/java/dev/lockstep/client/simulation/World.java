@@ -49,7 +49,7 @@ final class World implements Scheduler {
     }
 
     @Override
-    public long now() {
+    public long nowNanos() {
         return now;
     }
 
@@ -59,20 +59,20 @@ final class World implements Scheduler {
     }
 
     @Override
-    public void later(long nanos, Runnable action) {
+    public void schedule(long nanos, Runnable action) {
         steps.add(new Step(now + Math.max(0, nanos), scheduled++, action));
     }
 
     @Override
     public void execute(Runnable action) {
-        later(upTo(100 * MICROS), action);
+        schedule(upTo(100 * MICROS), action);
     }
 
     /** The world goes on while a caller blocks. */
     @Override
     public void await(CompletableFuture<?> future, long nanos) {
         long end = now + nanos;
-        later(nanos, () -> {});
+        schedule(nanos, () -> {});
         runUntil(() -> future.isDone() || now >= end);
         if (broken != null) {
             throw new CancellationException(broken);

@@ -8,12 +8,12 @@ import reactor.core.scheduler.Schedulers;
 final class BlockingThreads {
 
     /** Runs tasks on threads that may block. */
-    static final Executor LATER = task -> Schedulers.boundedElastic().schedule(task);
+    static final Executor EXECUTOR = task -> Schedulers.boundedElastic().schedule(task);
 
     private BlockingThreads() {}
 
     /** Whether the current thread may block. An event loop may not, since it may serve the connections to Redis. */
-    static boolean here() {
+    static boolean mayBlockCurrentThread() {
         return !(Thread.currentThread() instanceof FastThreadLocalThread) && !Schedulers.isInNonBlockingThread();
     }
 }

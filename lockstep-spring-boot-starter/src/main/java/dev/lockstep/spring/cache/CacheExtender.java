@@ -13,12 +13,16 @@ import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.util.ClassUtils;
 
-/** Turns each cache that one manager creates into the cache that the properties ask for. */
+/**
+ * Extends the caches of one Redis cache manager: replaces each by the kind that the properties configure. That is a <em>database
+ * cache</em>, kept consistent with a database ({@code lockstep.cache.*}), or an <em>ordinary</em> {@link LockstepCache}, which tolerates
+ * outages and may have an in-process near cache ({@code lockstep.near-cache.*}).
+ */
 final class CacheExtender {
 
     final String managerName;
-    final CacheManagerParts parts;
-    final LockstepCache.Common common;
+    final CacheManagerAccessor accessor;
+    final LockstepCache.Context context;
 
     /** Spring Boot's manager has all its caches extended, and takes names literally. */
     final boolean isAutoConfigured;
@@ -29,13 +33,13 @@ final class CacheExtender {
     private final CacheFeatures features;
 
     /** @throws IllegalStateException if the manager cannot be extended; the message says why */
-    CacheExtender(String managerName, CacheManagerParts parts, boolean isAutoConfigured, CacheFeatures features) {
+    CacheExtender(String managerName, CacheManagerAccessor accessor, boolean isAutoConfigured, CacheFeatures features) {
         this.managerName = managerName;
-        this.parts = parts;
+        this.accessor = accessor;
         this.isAutoConfigured = isAutoConfigured;
         this.features = features;
-        common = features.commonOf(parts.writer());
-        hasComputedNames = ClassUtils.getMethod(parts.manager().getClass(), "getCache", String.class)
+        context = features.contextOf(accessor.writer());
+        hasComputedNames = ClassUtils.getMethod(accessor.manager().getClass(), "getCache", String.class)
                         .getDeclaringClass()
                 != AbstractCacheManager.class;
     }
@@ -50,33 +54,35 @@ final class CacheExtender {
     /** Returns the cache itself if no property applies, or it cannot be extended. */
     RedisCache extend(RedisCache cache, boolean isTransactionAware) {
         String name = cache.getName();
-        String database = match(CacheFeatures.DATABASE, features.databaseNames, name);
-        String near = database == null
-                ? match(CacheFeatures.NEAR, features.nearNames, name)
+        String databasePattern = matchOrWarn(CacheFeatures.DATABASE_PREFIX, features.databaseNames, name);
+        String nearPattern = databasePattern == null
+                ? matchOrWarn(CacheFeatures.NEAR_PREFIX, features.nearNames, name)
                 : features.nearNames.match(name, !isAutoConfigured);
         if (!covers(name) || cache instanceof LockstepCache || cache instanceof RedisCacheAdapter) {
             return cache;
         }
         try {
             requireNoOverrides(cache);
-            return database == null
-                    ? ordinary(cache, near, false)
-                    : database(cache, database, near, isTransactionAware);
+            return databasePattern == null
+                    ? createOrdinaryCache(cache, nearPattern, false)
+                    : createDatabaseCache(cache, databasePattern, nearPattern, isTransactionAware);
         } catch (IllegalStateException e) {
-            features.addLimitation(propertyOf(database, near), name, String.valueOf(e.getMessage()));
+            features.addLimitation(propertyOf(databasePattern, nearPattern), name, String.valueOf(e.getMessage()));
             return cache;
         }
     }
 
-    private static String propertyOf(@Nullable String database, @Nullable String near) {
-        if (database != null) {
-            return CacheNames.property(CacheFeatures.DATABASE, database);
+    private static String propertyOf(@Nullable String databasePattern, @Nullable String nearPattern) {
+        if (databasePattern != null) {
+            return CacheNames.property(CacheFeatures.DATABASE_PREFIX, databasePattern);
         }
-        return near == null ? CacheFeatures.ALL_MANAGERS : CacheNames.property(CacheFeatures.NEAR, near);
+        return nearPattern == null
+                ? CacheFeatures.ALL_MANAGERS
+                : CacheNames.property(CacheFeatures.NEAR_PREFIX, nearPattern);
     }
 
-    /** Warns of a property that was probably meant for this cache, and does not cover it. */
-    private @Nullable String match(String group, CacheNames names, String name) {
+    /** Returns the pattern that covers a cache, or null. Warns of a pattern that was probably meant to. */
+    private @Nullable String matchOrWarn(String group, CacheNames names, String name) {
         String match = names.match(name, !isAutoConfigured);
         if (match == null) {
             for (String pattern : names.patterns()) {
@@ -118,30 +124,32 @@ final class CacheExtender {
         }
     }
 
-    private LockstepCache.Common commonOf(RedisCache cache) {
+    private LockstepCache.Context contextOf(RedisCache cache) {
         RedisCacheWriter writer = cache.getNativeCache();
-        return isAutoConfigured || writer == parts.writer() ? common : features.commonOf(writer);
+        return isAutoConfigured || writer == accessor.writer() ? context : features.contextOf(writer);
     }
 
-    private LockstepCache ordinary(RedisCache cache, @Nullable String near, boolean hasDatabaseCache) {
-        LockstepCache.Common shared = commonOf(cache);
-        String property = propertyOf(null, near);
-        NearValues values = null;
-        if (near != null && cache.getCacheConfiguration().isTimeToIdleEnabled()) {
+    private LockstepCache createOrdinaryCache(
+            RedisCache cache, @Nullable String nearPattern, boolean hasDatabaseCache) {
+        LockstepCache.Context cacheContext = contextOf(cache);
+        String property = propertyOf(null, nearPattern);
+        NearValues nearCache = null;
+        if (nearPattern != null && cache.getCacheConfiguration().isTimeToIdleEnabled()) {
             features.addLimitation(
                     property,
                     cache.getName(),
                     "it has time-to-idle, and Redis would not see the reads that this JVM answers");
-        } else if (near != null) {
-            values = features.nearCache(managerName, shared.factory(), near);
+        } else if (nearPattern != null) {
+            nearCache = features.nearCache(managerName, cacheContext.factory(), nearPattern);
         }
-        if (!WriterParts.isCustom(shared.writer())) {
-            return new LockstepCache(cache.getName(), cache.getCacheConfiguration(), shared, values, hasDatabaseCache);
+        if (!WriterParts.isCustom(cacheContext.writer())) {
+            return new LockstepCache(
+                    cache.getName(), cache.getCacheConfiguration(), cacheContext, nearCache, hasDatabaseCache);
         }
         return new CustomWriterCache(
                 cache,
-                shared,
-                values,
+                cacheContext,
+                nearCache,
                 hasDatabaseCache,
                 () -> features.addLimitation(
                         property,
@@ -149,16 +157,17 @@ final class CacheExtender {
                         "its writer does more than GET the key that it is given. Set prefixes and expiries in the RedisCacheConfiguration"));
     }
 
-    private RedisCache database(RedisCache cache, String pattern, @Nullable String near, boolean isTransactionAware) {
-        CacheDefinition definition = define(cache, near, isTransactionAware);
+    private RedisCache createDatabaseCache(
+            RedisCache cache, String pattern, @Nullable String nearPattern, boolean isTransactionAware) {
+        CacheDefinition definition = define(cache, nearPattern, isTransactionAware);
         if (definition.probe() != null && definition.probe().transformsValues()) {
             throw new IllegalStateException(
                     "its writer does not return the result of a GET unchanged, and a database cache stores"
                             + " values without the writer. Encode values in the cache's serializer instead");
         }
-        if (near != null && !near.equals(features.nearNames.matchAll(pattern, !isAutoConfigured))) {
+        if (nearPattern != null && !nearPattern.equals(features.nearNames.matchPattern(pattern, !isAutoConfigured))) {
             features.addLimitation(
-                    propertyOf(null, near),
+                    propertyOf(null, nearPattern),
                     cache.getName(),
                     "the caches of " + propertyOf(pattern, null)
                             + " share one near cache. Use the same name or pattern in both properties");
@@ -168,40 +177,41 @@ final class CacheExtender {
 
     /** Records a limitation if a cache of this name could not be extended. */
     void checkExtensible(String name) {
-        extend(unregistered(name), false);
+        extend(createUnregistered(name), false);
     }
 
     CacheDefinition define(String name) {
-        return define(unregistered(name), null, false);
+        return define(createUnregistered(name), null, false);
     }
 
     /** A cache as the manager would create it. */
-    private RedisCache unregistered(String name) {
+    private RedisCache createUnregistered(String name) {
         try {
-            return parts.configurations().containsKey(name) || !(parts.missingCache(name) instanceof RedisCache missing)
-                    ? parts.createCache(name)
+            return accessor.configurations().containsKey(name)
+                            || !(accessor.missingCache(name) instanceof RedisCache missing)
+                    ? accessor.createCache(name)
                     : missing;
         } catch (RuntimeException e) { // an override may need a tenant
-            return new RedisCache(name, parts.writer(), parts.defaults()) {};
+            return new RedisCache(name, accessor.writer(), accessor.defaults()) {};
         }
     }
 
-    private CacheDefinition define(RedisCache cache, @Nullable String near, boolean isTransactionAware) {
-        LockstepCache.Common shared = commonOf(cache);
-        boolean isCustom = WriterParts.isCustom(shared.writer());
+    private CacheDefinition define(RedisCache cache, @Nullable String nearPattern, boolean isTransactionAware) {
+        LockstepCache.Context cacheContext = contextOf(cache);
+        boolean isCustom = WriterParts.isCustom(cacheContext.writer());
         return new CacheDefinition(
                 cache.getName(),
                 cache.getCacheConfiguration(),
                 isCustom
                         ? WriterParts.of(RedisCacheWriter.nonLockingRedisCacheWriter(
-                                        shared.factory(), BatchStrategies.scan(1000)))
+                                        cacheContext.factory(), BatchStrategies.scan(1000)))
                                 .writer()
-                        : shared.writer(),
-                isCustom ? new WriterProbe(shared.writer(), shared.factory(), cache.getName()) : null,
-                () -> ordinary(cache, near, true),
-                ordinary(cache, null, true),
+                        : cacheContext.writer(),
+                isCustom ? new WriterProbe(cacheContext.writer(), cacheContext.factory(), cache.getName()) : null,
+                () -> createOrdinaryCache(cache, nearPattern, true),
+                createOrdinaryCache(cache, null, true),
                 managerName,
-                shared.factory().lockstep(),
+                cacheContext.factory().lockstep(),
                 isTransactionAware,
                 isAutoConfigured);
     }

@@ -20,16 +20,19 @@ import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 
-/** Holds the cache properties, and the near caches and outage state of all managers. Thread-safe. */
+/**
+ * The state shared by all cache managers: the cache properties, the in-process near caches, the outage tracking of each connection factory,
+ * and warnings about properties that do not take full effect. Thread-safe.
+ */
 final class CacheFeatures implements AutoCloseable {
 
-    static final String NEAR = "lockstep.near-cache";
-    static final String DATABASE = "lockstep.cache";
+    static final String NEAR_PREFIX = "lockstep.near-cache";
+    static final String DATABASE_PREFIX = "lockstep.cache";
     static final String ALL_MANAGERS = "lockstep.caching.all-managers";
 
     private static final Logger log = LoggerFactory.getLogger(CacheFeatures.class);
 
-    private record Servers(Outages outages, SharedLoads loads) {}
+    private record FactoryState(OutageTracker outages, SharedLoads loads) {}
 
     /** All caches of one manager that a pattern covers share a near cache, so that tenants do not multiply it. */
     private record NearKey(String manager, LockstepConnectionFactory factory, String pattern) {}
@@ -42,7 +45,7 @@ final class CacheFeatures implements AutoCloseable {
     /** Null if calls fail in an outage. */
     private final @Nullable Duration readTimeout;
 
-    private final Map<LockstepConnectionFactory, Servers> servers = new ConcurrentHashMap<>();
+    private final Map<LockstepConnectionFactory, FactoryState> stateByFactory = new ConcurrentHashMap<>();
     private final Map<NearKey, NearValues> nearCaches = new ConcurrentHashMap<>();
     private final Map<String, String> limitations = new ConcurrentSkipListMap<>();
     private final Map<String, String> caveats = new ConcurrentHashMap<>();
@@ -59,14 +62,14 @@ final class CacheFeatures implements AutoCloseable {
     }
 
     /** Whether any property applies to the managers that the application creates. */
-    boolean appliesToOwnManagers() {
+    boolean appliesToCustomManagers() {
         return properties.caching().allManagers()
                 || !nearNames.patterns().isEmpty()
                 || !databaseNames.patterns().isEmpty();
     }
 
     /** @throws IllegalStateException if Lockstep cannot work with this writer; the message says why */
-    LockstepCache.Common commonOf(RedisCacheWriter writer) {
+    LockstepCache.Context contextOf(RedisCacheWriter writer) {
         WriterParts parts = WriterParts.of(writer);
         if (!(parts.factory() instanceof LockstepConnectionFactory factory)) {
             String type = parts.factory().getClass().getSimpleName();
@@ -75,16 +78,16 @@ final class CacheFeatures implements AutoCloseable {
                             ? "Set lockstep.replace-redisson-factory=true"
                             : "Give it a LettuceConnectionFactory that is a bean"));
         }
-        Servers shared = servers.computeIfAbsent(
+        FactoryState state = stateByFactory.computeIfAbsent(
                 factory,
-                any -> new Servers(
-                        new Outages(factory, readTimeout),
+                any -> new FactoryState(
+                        new OutageTracker(factory, readTimeout),
                         new SharedLoads(new LoadClaims(
                                 factory.lockstep(),
                                 withReadTimeout(factory.lockstep().primary()),
                                 UUID.randomUUID()))));
-        return new LockstepCache.Common(
-                factory, parts.writer(), parts.statistics(), parts.clearing(), shared.outages(), shared.loads());
+        return new LockstepCache.Context(
+                factory, parts.writer(), parts.statistics(), parts.clearStrategy(), state.outages(), state.loads());
     }
 
     private View<?, ?> withReadTimeout(View<?, ?> view) {
@@ -110,13 +113,13 @@ final class CacheFeatures implements AutoCloseable {
 
     Stream<NearValues> nearCaches(String pattern) {
         return nearCaches.entrySet().stream()
-                .filter(one -> one.getKey().pattern().equals(pattern))
+                .filter(entry -> entry.getKey().pattern().equals(pattern))
                 .map(Map.Entry::getValue);
     }
 
-    long bypassed() {
-        return servers.values().stream()
-                .mapToLong(one -> one.outages().bypassed())
+    long bypassedReads() {
+        return stateByFactory.values().stream()
+                .mapToLong(state -> state.outages().bypassedReads())
                 .sum();
     }
 
@@ -147,7 +150,7 @@ final class CacheFeatures implements AutoCloseable {
 
     @Override
     public void close() {
-        servers.values().forEach(one -> one.outages().close());
+        stateByFactory.values().forEach(state -> state.outages().close());
         nearCaches.values().forEach(NearValues::close);
     }
 }

@@ -34,7 +34,10 @@ import org.springframework.cache.interceptor.SimpleCacheResolver;
 import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.util.function.SingletonSupplier;
 
-/** Finds every {@link RedisCacheManager}, also within a composite or a resolver, and gives it a {@link CacheExtender}. */
+/**
+ * Finds every {@link RedisCacheManager}, even inside a composite or a resolver, and <em>extends</em> it: a {@link CacheExtender} replaces
+ * its caches by Lockstep's. Spring Boot's own manager is replaced; the application's are modified in place.
+ */
 final class CacheManagerPostProcessor
         implements BeanPostProcessor, BeanFactoryPostProcessor, ExtendedManagers, AutoCloseable {
 
@@ -49,11 +52,11 @@ final class CacheManagerPostProcessor
     /** Why managers were not extended, by their names. */
     private final Map<String, String> extensionFailures = new ConcurrentSkipListMap<>();
 
-    private volatile @Nullable List<CacheExtender> defaultFirst;
+    private volatile @Nullable List<CacheExtender> sortedExtenders;
 
     CacheManagerPostProcessor(ConfigurableListableBeanFactory beans) {
         this.beans = beans;
-        operations = SingletonSupplier.of(() -> AnnotatedNames.in(beans));
+        operations = SingletonSupplier.of(() -> AnnotatedNames.findOperations(beans));
     }
 
     CacheFeatures features() {
@@ -89,9 +92,9 @@ final class CacheManagerPostProcessor
                 && AutoConfiguredBeans.contains(beans, name)
                 && features().properties.caching().enabled()) {
             try {
-                CacheManagerParts parts = new CacheManagerParts((RedisCacheManager) bean);
-                if (!WriterParts.isCustom(parts.writer())) {
-                    CacheExtender extender = new CacheExtender(name, parts, true, features());
+                CacheManagerAccessor accessor = new CacheManagerAccessor((RedisCacheManager) bean);
+                if (!WriterParts.isCustom(accessor.writer())) {
+                    CacheExtender extender = new CacheExtender(name, accessor, true, features());
                     LockstepCaches replacement = new LockstepCaches(
                             extender, features().databaseNames, beans.getBeanProvider(NamedCaches.class));
                     extenders.put(replacement, extender);
@@ -111,7 +114,7 @@ final class CacheManagerPostProcessor
     }
 
     private void extendWithin(Object bean, String name) {
-        if (!features().properties.caching().enabled() || !features().appliesToOwnManagers()) {
+        if (!features().properties.caching().enabled() || !features().appliesToCustomManagers()) {
             return;
         }
         List<RedisCacheManager> managers = managersWithin(bean);
@@ -120,8 +123,8 @@ final class CacheManagerPostProcessor
             try {
                 extenders.computeIfAbsent(managers.get(i), manager -> {
                     CacheExtender extender =
-                            new CacheExtender(managerName, new CacheManagerParts(manager), false, features());
-                    ExtendingCacheMap.install(extender.parts, extender);
+                            new CacheExtender(managerName, new CacheManagerAccessor(manager), false, features());
+                    ExtendingCacheMap.install(extender.accessor, extender);
                     return extender;
                 });
             } catch (IllegalStateException e) {
@@ -173,7 +176,7 @@ final class CacheManagerPostProcessor
 
     /** All extended managers, in the same order in every process. The first call creates the lazy ones. */
     List<CacheExtender> extenders() {
-        List<CacheExtender> all = defaultFirst;
+        List<CacheExtender> all = sortedExtenders;
         if (all == null) {
             Map<String, CacheManager> declared = beans.getBeansOfType(CacheManager.class);
             declared.forEach((name, manager) -> extendWithin(manager, name));
@@ -183,10 +186,10 @@ final class CacheManagerPostProcessor
             }
             List<RedisCacheManager> defaults = preferred == null ? List.of() : managersWithin(preferred);
             all = new ArrayList<>(extenders.values());
-            all.sort(Comparator.comparing((CacheExtender one) -> !one.isAutoConfigured)
-                    .thenComparing(one -> !defaults.contains(one.parts.manager()))
-                    .thenComparing(one -> one.managerName));
-            defaultFirst = all;
+            all.sort(Comparator.comparing((CacheExtender extender) -> !extender.isAutoConfigured)
+                    .thenComparing(extender -> !defaults.contains(extender.accessor.manager()))
+                    .thenComparing(extender -> extender.managerName));
+            sortedExtenders = all;
         }
         return all;
     }
@@ -226,8 +229,8 @@ final class CacheManagerPostProcessor
     /** The manager that is configured for this cache, or else the default one. */
     CacheExtender extenderOf(String cache) {
         return extenders().stream()
-                .filter(one ->
-                        one.isAutoConfigured || one.parts.configurations().containsKey(cache))
+                .filter(extender -> extender.isAutoConfigured
+                        || extender.accessor.configurations().containsKey(cache))
                 .findFirst()
                 .orElse(extenders().get(0));
     }
@@ -239,12 +242,12 @@ final class CacheManagerPostProcessor
 
     @Override
     public Lockstep defaultClient() {
-        return extenders().get(0).common.factory().lockstep();
+        return extenders().get(0).context.factory().lockstep();
     }
 
     @Override
     public void setKeyCommandListener(KeyCommandListener listener) {
-        extenders().get(0).common.factory().setKeyCommandListener(listener);
+        extenders().get(0).context.factory().setKeyCommandListener(listener);
     }
 
     @Override
@@ -254,9 +257,9 @@ final class CacheManagerPostProcessor
 
     @Override
     public void close() {
-        CacheFeatures used = features.get();
-        if (used != null) {
-            used.close();
+        CacheFeatures created = features.get();
+        if (created != null) {
+            created.close();
         }
     }
 }

@@ -6,7 +6,7 @@ import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.function.ToLongFunction;
 
-/** What caches count that Spring Boot has no meters for. */
+/** Publishes the cache meters that Spring Boot lacks: reads that bypassed Redis, and near-cache hits and misses. */
 final class CacheMeters implements MeterBinder {
 
     private final CacheFeatures features;
@@ -17,16 +17,17 @@ final class CacheMeters implements MeterBinder {
 
     @Override
     public void bindTo(MeterRegistry registry) {
-        FunctionCounter.builder("lockstep.cache.bypassed", features, CacheFeatures::bypassed)
+        FunctionCounter.builder("lockstep.cache.bypassed", features, CacheFeatures::bypassedReads)
                 .description("Reads of caches that did without Redis, since it could not be reached")
                 .register(registry);
         for (String name : features.nearNames.patterns()) {
-            add(registry, name, "hit", NearValues::hits);
-            add(registry, name, "miss", near -> near.stats().misses());
+            registerNearCounter(registry, name, "hit", NearValues::hits);
+            registerNearCounter(registry, name, "miss", near -> near.stats().misses());
         }
     }
 
-    private void add(MeterRegistry registry, String cache, String result, ToLongFunction<NearValues> value) {
+    private void registerNearCounter(
+            MeterRegistry registry, String cache, String result, ToLongFunction<NearValues> value) {
         FunctionCounter.builder("lockstep.near.cache.reads", features, all ->
                         (double) all.nearCaches(cache).mapToLong(value).sum())
                 .tags(Tags.of("cache", cache, "result", result))

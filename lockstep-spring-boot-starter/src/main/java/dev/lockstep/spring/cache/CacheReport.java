@@ -24,8 +24,8 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
     public void afterSingletonsInstantiated() {
         Map<String, String> ineffective = ineffectiveAtStart.obtain();
         for (String pattern : managers.features().databaseNames.patterns()) {
-            String property = CacheNames.property(CacheFeatures.DATABASE, pattern);
-            // Beside Spring Boot's manager, earlier releases started in this case.
+            String property = CacheNames.property(CacheFeatures.DATABASE_PREFIX, pattern);
+            // With Spring Boot's manager this is not fatal, for compatibility with earlier releases.
             if (ineffective.containsKey(property)
                     && managers.inactiveReason() == null
                     && !managers.isAutoConfigured()) {
@@ -39,11 +39,11 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         LockstepCacheProperties properties = managers.features().properties;
         Map<String, String> caches = new TreeMap<>();
         properties.nearCache().forEach((pattern, near) -> {
-            if (!ineffectiveAtStart.obtain().containsKey(CacheNames.property(CacheFeatures.NEAR, pattern))) {
+            if (!ineffectiveAtStart.obtain().containsKey(CacheNames.property(CacheFeatures.NEAR_PREFIX, pattern))) {
                 caches.put(
                         pattern,
                         "near cache of " + near.entries() + " entries"
-                                + (isRead(pattern) ? "" : " (unused so far: no @Cacheable names it)"));
+                                + (isNearCacheUsed(pattern) ? "" : " (unused so far: no @Cacheable names it)"));
             }
         });
         if (properties.caching().allManagers()
@@ -51,17 +51,17 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                 && managers.inactiveReason() == null) {
             caches.merge("*", "loads its values while Redis is down", (near, outage) -> near + ", " + outage);
         }
-        addCaveats(CacheFeatures.DATABASE, managers.features().databaseNames, caches);
-        addCaveats(CacheFeatures.NEAR, managers.features().nearNames, caches);
+        addCaveats(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, caches);
+        addCaveats(CacheFeatures.NEAR_PREFIX, managers.features().nearNames, caches);
         return caches;
     }
 
-    private boolean isRead(String nearPattern) {
+    private boolean isNearCacheUsed(String nearPattern) {
         CacheFeatures features = managers.features();
-        return features.databaseNames.matchAll(nearPattern, true) != null // which has its own description
+        return features.databaseNames.matchPattern(nearPattern, true) != null // which has its own description
                 || features.nearCaches(nearPattern)
                         .anyMatch(values -> values.stats().misses() > 0)
-                || AnnotatedNames.read(managers.operations()).stream()
+                || AnnotatedNames.cacheableNames(managers.operations()).stream()
                         .anyMatch(name -> nearPattern.equals(features.nearNames.match(name, true)));
     }
 

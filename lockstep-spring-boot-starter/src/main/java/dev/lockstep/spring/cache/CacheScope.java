@@ -5,9 +5,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.stream.Stream;
 
 /**
- * The entries of a cache under one key prefix. The prefix may depend on the calling thread, so later work takes it from here.
+ * The entries of a cache under one key prefix. The prefix may depend on the calling thread (its tenant, for example), so deferred work
+ * captures it here.
  *
- * @param pattern the Redis key of the cache's key {@code *}, with one character for each byte
+ * @param pattern the Redis pattern of all these entries, such as {@code prices::*}, with one character per byte
  * @param hasPrefix if not, clearing the scope clears the whole database
  */
 record CacheScope(LockstepCache cache, String pattern, boolean hasPrefix) {

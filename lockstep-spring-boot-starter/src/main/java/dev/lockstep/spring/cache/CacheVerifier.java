@@ -18,16 +18,19 @@ import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.cache.RedisCache;
 
-/** Asks each manager for the caches that annotations name, and finds the properties that do not reach them. */
+/**
+ * Finds cache properties that have no effect. It resolves each cache that an annotation names, and checks that it was <em>extended</em>:
+ * replaced by the configured near cache or database cache.
+ */
 record CacheVerifier(CacheManagerPostProcessor managers, Environment environment) {
 
-    private record Request(CacheManager manager, String name) {}
+    private record CacheReference(CacheManager manager, String name) {}
 
     /** The reason for each property that has no effect. */
     Map<String, String> findIneffective() {
         Map<String, String> ineffective = new TreeMap<>();
-        check(CacheFeatures.DATABASE, managers.features().databaseNames, ineffective);
-        check(CacheFeatures.NEAR, managers.features().nearNames, ineffective);
+        check(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, ineffective);
+        check(CacheFeatures.NEAR_PREFIX, managers.features().nearNames, ineffective);
         for (String property : List.of("lockstep.caching.on-failure", "lockstep.caching.timeout")) {
             String inactiveReason =
                     Binder.get(environment).bind(property, String.class).isBound() ? managers.inactiveReason() : null;
@@ -46,7 +49,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
     }
 
     private void check(String group, CacheNames names, Map<String, String> ineffective) {
-        boolean isDatabase = group.equals(CacheFeatures.DATABASE);
+        boolean isDatabase = group.equals(CacheFeatures.DATABASE_PREFIX);
         for (String pattern : names.patterns()) {
             String property = CacheNames.property(group, pattern);
             String inactiveReason = managers.inactiveReason();
@@ -54,20 +57,23 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
                 ineffective.put(property, inactiveReason);
                 continue;
             }
-            Set<Request> requests = requestsOf(names, pattern);
-            if (requests.isEmpty() && isDatabase && !CacheNames.hasWildcard(pattern) && !managers.isAutoConfigured()) {
+            Set<CacheReference> references = referencesMatching(names, pattern);
+            if (references.isEmpty()
+                    && isDatabase
+                    && !CacheNames.hasWildcard(pattern)
+                    && !managers.isAutoConfigured()) {
                 managers.extenderOf(pattern).checkExtensible(pattern);
             }
             boolean anyExtended = false;
             boolean losesEvictions = false;
-            for (Request request : requests) {
-                List<Cache> layers = layersOf(request);
-                String reason = layers.isEmpty() ? null : whyNotExtended(request, layers, isDatabase, names);
+            for (CacheReference reference : references) {
+                List<Cache> layers = layersOf(reference);
+                String reason = layers.isEmpty() ? null : whyNotExtended(reference, layers, isDatabase, names);
                 if (reason != null) {
-                    managers.features().addLimitation(property, request.name(), reason);
+                    managers.features().addLimitation(property, reference.name(), reason);
                     losesEvictions |= isDatabase && layers.stream().anyMatch(RedisCache.class::isInstance);
                 } else if (isDatabase) {
-                    checkLayers(property, request.name(), layers);
+                    checkLayers(property, reference.name(), layers);
                 }
                 anyExtended |= reason == null;
             }
@@ -79,9 +85,9 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
     }
 
     /** The cache that an annotation gets, and those that it delegates to. */
-    private static List<Cache> layersOf(Request request) {
+    private static List<Cache> layersOf(CacheReference reference) {
         try {
-            Cache cache = request.manager().getCache(request.name());
+            Cache cache = reference.manager().getCache(reference.name());
             return cache == null ? List.of() : Delegates.find(cache, Cache.class, Cache.class);
         } catch (RuntimeException e) {
             return List.of(); // it may need a tenant; CacheExtender reports what it finds later
@@ -106,37 +112,40 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         }
     }
 
-    private Set<Request> requestsOf(CacheNames names, String pattern) {
-        Set<Request> requests = new LinkedHashSet<>();
+    private Set<CacheReference> referencesMatching(CacheNames names, String pattern) {
+        Set<CacheReference> references = new LinkedHashSet<>();
         managers.operations().forEach((name, operations) -> {
             if (pattern.equals(names.match(name, !managers.isAutoConfigured()))) {
                 for (CacheOperation operation : operations) {
                     CacheManager manager = managers.managerOf(operation);
                     if (manager != null) {
-                        requests.add(new Request(manager, name));
+                        references.add(new CacheReference(manager, name));
                     }
                 }
             }
         });
-        return requests;
+        return references;
     }
 
-    private @Nullable String whyNotExtended(Request request, List<Cache> layers, boolean isDatabase, CacheNames names) {
-        Cache named =
+    private @Nullable String whyNotExtended(
+            CacheReference reference, List<Cache> layers, boolean isDatabase, CacheNames names) {
+        Cache redisLayer =
                 layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(layers.get(0));
-        if (names.match(named.getName(), true) == null) {
-            return "its manager names it " + named.getName() + ". Use that name, or a pattern that covers it";
+        if (names.match(redisLayer.getName(), true) == null) {
+            return "its manager names it " + redisLayer.getName() + ". Use that name, or a pattern that covers it";
         }
 
         if (layers.stream()
                 .anyMatch(layer -> managers.features().isDatabaseCache(layer)
-                        || (!isDatabase && layer instanceof LockstepCache own && own.hasNearCache()))) {
+                        || (!isDatabase
+                                && layer instanceof LockstepCache lockstepCache
+                                && lockstepCache.hasNearCache()))) {
             return null;
         }
-        return named instanceof RedisCache && !managers.extensionFailures().isEmpty()
+        return redisLayer instanceof RedisCache && !managers.extensionFailures().isEmpty()
                 ? String.join("; ", managers.extensionFailures())
-                : "its annotation gets a " + named.getClass().getName() + " from a "
-                        + request.manager().getClass().getName()
+                : "its annotation gets a " + redisLayer.getClass().getName() + " from a "
+                        + reference.manager().getClass().getName()
                         + ". Expected a cache that comes from RedisCacheManager.getCache";
     }
 }

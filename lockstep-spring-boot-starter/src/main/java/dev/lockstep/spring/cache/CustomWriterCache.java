@@ -17,7 +17,7 @@ final class CustomWriterCache extends LockstepCache {
 
     private final RedisCache original;
     private final WriterProbe probe;
-    private final Outages outages;
+    private final OutageTracker outages;
     private final Runnable onBypass;
     private final boolean hasDatabaseCache;
 
@@ -26,21 +26,21 @@ final class CustomWriterCache extends LockstepCache {
 
     CustomWriterCache(
             RedisCache original,
-            Common common,
+            Context context,
             @Nullable NearValues near,
             boolean hasDatabaseCache,
             Runnable onBypass) {
-        super(original.getName(), original.getCacheConfiguration(), common, near, hasDatabaseCache);
+        super(original.getName(), original.getCacheConfiguration(), context, near, hasDatabaseCache);
         this.original = original;
         this.hasDatabaseCache = hasDatabaseCache;
-        this.probe = new WriterProbe(common.writer(), common.factory(), original.getName());
-        this.outages = common.outages();
+        this.probe = new WriterProbe(context.writer(), context.factory(), original.getName());
+        this.outages = context.outages();
         this.onBypass = onBypass;
     }
 
     private boolean isUntracked(Object key) {
-        byte[] name = nameOf(key);
-        if (!needsServer && Arrays.equals(probe.redisKey(name), name)) {
+        byte[] redisKey = redisKeyOf(key);
+        if (!needsServer && Arrays.equals(probe.redisKey(redisKey), redisKey)) {
             return false;
         }
         onBypass.run();
@@ -49,13 +49,13 @@ final class CustomWriterCache extends LockstepCache {
 
     @Override
     @Nullable
-    Object decode(byte[] name, byte[] stored) {
-        byte[] decoded = probe.decode(name, stored);
+    Object decode(byte[] redisKey, byte[] stored) {
+        byte[] decoded = probe.decode(redisKey, stored);
         if (decoded == null) {
             needsServer = true;
             return null;
         }
-        return super.decode(name, decoded);
+        return super.decode(redisKey, decoded);
     }
 
     /** Many writers leave their asynchronous methods unimplemented. */
@@ -65,8 +65,8 @@ final class CustomWriterCache extends LockstepCache {
     }
 
     @Override
-    boolean removeOnce(byte[] name) {
-        new PinnedKeyCache(this, name).evict("");
+    boolean removeOnce(byte[] redisKey) {
+        new PinnedKeyCache(this, redisKey).evict("");
         return false; // the writer does not say
     }
 
@@ -79,19 +79,22 @@ final class CustomWriterCache extends LockstepCache {
         return found == null ? null : toStoreValue(found.get());
     }
 
-    /** The writer decides how loads are synchronized, unless Redis is away, or may have the entry of a database cache. */
+    /**
+     * The writer decides how loads are synchronized, unless Redis is unreachable, or the key may hold an entry in a database cache's
+     * format.
+     */
     @Override
     @SuppressWarnings("unchecked")
     public <T> @Nullable T get(Object key, Callable<T> loader) {
-        ValueWrapper known = get(key);
-        if (known != null) {
-            return (T) known.get();
+        ValueWrapper cached = get(key);
+        if (cached != null) {
+            return (T) cached.get();
         }
-        byte[] name = nameOf(key);
-        T value = (hasDatabaseCache || outages.isAway(name)) && !isUntracked(key)
+        byte[] redisKey = redisKeyOf(key);
+        T value = (hasDatabaseCache || outages.isUnavailable(redisKey)) && !isUntracked(key)
                 ? super.get(key, loader)
                 : original.get(key, loader);
-        forget(name);
+        evictNear(redisKey);
         return value;
     }
 
@@ -100,7 +103,7 @@ final class CustomWriterCache extends LockstepCache {
         if (hasDatabaseCache && !isUntracked(key)) {
             return super.retrieve(key);
         }
-        return outages.bypasses(nameOf(key)) ? CompletableFuture.completedFuture(null) : original.retrieve(key);
+        return outages.checkBypass(redisKeyOf(key)) ? CompletableFuture.completedFuture(null) : original.retrieve(key);
     }
 
     @Override
@@ -108,26 +111,26 @@ final class CustomWriterCache extends LockstepCache {
         if (hasDatabaseCache && !isUntracked(key)) {
             return super.retrieve(key, loader);
         }
-        return outages.bypasses(nameOf(key)) ? loader.get() : original.retrieve(key, loader);
+        return outages.checkBypass(redisKeyOf(key)) ? loader.get() : original.retrieve(key, loader);
     }
 
     @Override
     public void put(Object key, @Nullable Object value) {
-        change(isUntracked(key), () -> original.put(key, value), () -> super.put(key, value));
+        applyChange(isUntracked(key), () -> original.put(key, value), () -> super.put(key, value));
     }
 
     @Override
     public void evict(Object key) {
-        change(mayEvictOthers(key), () -> original.evict(key), () -> super.evict(key));
+        applyChange(mayEvictOthers(key), () -> original.evict(key), () -> super.evict(key));
     }
 
     @Override
     public boolean evictIfPresent(Object key) {
         boolean[] removed = {false};
-        byte[] name = nameOf(key);
+        byte[] redisKey = redisKeyOf(key);
         Runnable eviction = () -> removed[0] = original.evictIfPresent(key);
-        change(mayEvictOthers(key), eviction, () -> outages.write(scope(), name, eviction));
-        forget(name);
+        applyChange(mayEvictOthers(key), eviction, () -> outages.write(scope(), redisKey, eviction));
+        evictNear(redisKey);
         return removed[0];
     }
 
@@ -138,19 +141,20 @@ final class CustomWriterCache extends LockstepCache {
 
     @Override
     public void clear() {
-        change(isUntracked("*"), original::clear, super::clear);
+        applyChange(isUntracked("*"), original::clear, super::clear);
     }
 
     @Override
     public boolean invalidate() {
-        change(isUntracked("*") || !outages.isAway(nameOf("*")), original::invalidate, super::invalidate);
+        applyChange(
+                isUntracked("*") || !outages.isUnavailable(redisKeyOf("*")), original::invalidate, super::invalidate);
         return false;
     }
 
-    private void change(boolean isDirect, Runnable direct, Runnable tracked) {
+    private void applyChange(boolean isDirect, Runnable direct, Runnable tracked) {
         if (isDirect) {
             direct.run();
-            forgetAll(scope());
+            evictAllNear(scope());
         } else {
             tracked.run();
         }

@@ -3,10 +3,16 @@ package dev.lockstep.spring.cache;
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Pattern;
 
-/** Recognizes what a database cache stores in Redis. With a prefix such as {@code name:}, it uses the same keys as Spring's cache. */
+/**
+ * Recognizes the Redis entries of a database cache (one from lockstep-readthrough), so that an ordinary Spring cache does not deserialize
+ * them. With a prefix such as {@code name:}, both use the same keys.
+ */
 final class DatabaseEntries {
 
-    /** A claim, or the start of a value: the gate's number, and a random word. */
+    /**
+     * Matches a loader's placeholder (a claim), {@code C<epochId>:<id>}, or the start of a value, {@code V<epochId>:<generation>:}. The IDs
+     * are random; soon-equal caches use the epoch ID {@code soon}.
+     */
     private static final Pattern HEADER =
             Pattern.compile("C(soon|[0-9a-z]{20,}):[0-9a-z]{20,}$|V(soon|[0-9a-z]{20,}):[0-9a-zLRF]{20,}:[=@-]");
 
@@ -23,7 +29,7 @@ final class DatabaseEntries {
     }
 
     /** A soon-equal cache sets this marker beside some keys. It may also be an application's value. */
-    static boolean mayBeTripwire(byte[] stored) {
+    static boolean mayBeGuardValue(byte[] stored) {
         return stored.length == 1 && stored[0] == 'T';
     }
 }

@@ -14,15 +14,16 @@ import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Replaces the map in which an application's own manager keeps its caches, and extends each cache when it is first looked up.
+ * Replaces the internal cache map of an application's own cache manager, and <em>extends</em> each cache (substitutes Lockstep's
+ * implementation) on its first lookup.
  *
- * <p>A proxy around the manager would miss calls from within it, and could not extend a final class. This way the manager keeps its
+ * <p>A proxy around the manager would miss calls from within it, and could not subclass a final class. This way the manager keeps its
  * identity, and its overrides of {@code getCache}, {@code createRedisCache} and {@code decorateCache} run around the extended caches.
  */
 @SuppressWarnings("serial")
 final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
 
-    private final CacheManagerParts parts;
+    private final CacheManagerAccessor parts;
     private final CacheExtender extender;
     private final Map<String, Cache> resolved = new ConcurrentHashMap<>();
 
@@ -31,18 +32,18 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
 
     /** Created at a thread's last miss, since the manager's overrides may block, and must not run with this map locked. */
     @SuppressWarnings("ThreadLocalUsage") // one for each manager
-    private final ThreadLocal<@Nullable Missing> missing = new ThreadLocal<>();
+    private final ThreadLocal<@Nullable PreparedCache> missing = new ThreadLocal<>();
 
     /** @param cache null while it is being created */
-    private record Missing(String name, @Nullable Cache cache) {}
+    private record PreparedCache(String name, @Nullable Cache cache) {}
 
-    private ExtendingCacheMap(CacheManagerParts parts, CacheExtender extender) {
+    private ExtendingCacheMap(CacheManagerAccessor parts, CacheExtender extender) {
         this.parts = parts;
         this.extender = extender;
     }
 
     @SuppressWarnings("unchecked")
-    static void install(CacheManagerParts parts, CacheExtender extender) {
+    static void install(CacheManagerAccessor parts, CacheExtender extender) {
         Field field = ReflectionUtils.findField(AbstractCacheManager.class, "cacheMap");
         if (field == null) {
             throw new IllegalStateException("this release of Spring has no AbstractCacheManager.cacheMap");
@@ -66,18 +67,18 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     }
 
     private void prepare(String name) {
-        Missing outer = missing.get();
+        PreparedCache outer = missing.get();
         if (outer != null && outer.cache() == null) {
             return;
         }
-        missing.set(new Missing(name, null));
+        missing.set(new PreparedCache(name, null));
         Cache cache = null;
         try {
             cache = parts.missingCache(name);
         } catch (RuntimeException e) {
             // Spring meets the same failure, unless it only looks the cache up.
         } finally {
-            missing.set(cache == null ? null : new Missing(name, cache));
+            missing.set(cache == null ? null : new PreparedCache(name, cache));
         }
     }
 
@@ -100,7 +101,7 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     }
 
     private @Nullable Cache create(String name) {
-        Missing prepared = missing.get();
+        PreparedCache prepared = missing.get();
         missing.remove();
         Cache cache = prepared != null && prepared.name().equals(name) ? prepared.cache() : parts.missingCache(name);
         if (cache == null) {

@@ -4,7 +4,7 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.Tracked;
 import dev.lockstep.spring.LockstepConnectionFactory;
-import dev.lockstep.spring.cache.WriterParts.Clearing;
+import dev.lockstep.spring.cache.WriterParts.ClearStrategy;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.Expiries;
 import dev.lockstep.spring.internal.PinnedKeyCache;
@@ -30,56 +30,56 @@ import org.springframework.data.redis.connection.RedisConnection;
 import reactor.core.publisher.Mono;
 
 /**
- * An ordinary Spring cache, with the same bytes in Redis as Spring's own. It checks its near cache first, and bypasses Redis while that
- * cannot be reached. With {@code sync = true}, it loads a value once for all callers.
+ * A Spring cache with the same bytes in Redis as Spring's own. It checks its in-process near cache first. While a shard is unreachable it
+ * bypasses it, and marks changed keys as dirty, to delete them later. With {@code sync = true}, it loads a value once for all callers.
  *
  * <p>Prefix and key conversion may depend on the calling thread, so each call computes its Redis key before it defers any work.
  */
 sealed class LockstepCache extends RedisCache implements DeferredEvictions permits CustomWriterCache {
 
     /**
-     * What all caches have in common.
+     * The collaborators shared by all caches of one writer.
      *
-     * @param factory the servers that the writer writes to
-     * @param statistics where the writer counts
+     * @param factory the writer's connection factory
+     * @param statistics the writer's statistics
      */
-    record Common(
+    record Context(
             LockstepConnectionFactory factory,
             RedisCacheWriter writer,
             CacheStatisticsCollector statistics,
-            Clearing clearing,
-            Outages outages,
+            ClearStrategy clearStrategy,
+            OutageTracker outages,
             SharedLoads loads) {}
 
     private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
-    private static final long REPEATED_WITHIN = Duration.ofSeconds(1).toNanos();
+    private static final long DELETE_RETRY_WINDOW_NANOS = Duration.ofSeconds(1).toNanos();
 
-    private final Common common;
-    private final Outages outages;
+    private final Context context;
+    private final OutageTracker outages;
     private final @Nullable NearValues near;
     private final boolean hasDatabaseCache;
-    private final RecentMisses misses = new RecentMisses();
-    private final PendingChanges pending = new PendingChanges();
+    private final RecentMisses recentMisses = new RecentMisses();
+    private final PendingChanges pendingChanges = new PendingChanges();
 
     /**
-     * @param near what is kept of it in this JVM; null if nothing is
-     * @param hasDatabaseCache whether a database cache has the same name
+     * @param near null if there is no near cache
+     * @param hasDatabaseCache whether a database cache, which has another entry format, has the same name
      */
     LockstepCache(
-            String name,
+            String cacheName,
             RedisCacheConfiguration configuration,
-            Common common,
+            Context context,
             @Nullable NearValues near,
             boolean hasDatabaseCache) {
-        super(name, common.writer(), configuration);
-        this.common = common;
-        this.outages = common.outages();
+        super(cacheName, context.writer(), configuration);
+        this.context = context;
+        this.outages = context.outages();
         this.near = near;
         this.hasDatabaseCache = hasDatabaseCache;
     }
 
-    byte[] nameOf(Object key) {
+    byte[] redisKeyOf(Object key) {
         return serializeCacheKey(createCacheKey(key));
     }
 
@@ -90,7 +90,8 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     private boolean isOwnFormat(byte[] stored) {
-        return !DatabaseEntries.isValueOrClaim(stored) && !(DatabaseEntries.mayBeTripwire(stored) && hasDatabaseCache);
+        return !DatabaseEntries.isValueOrClaim(stored)
+                && !(DatabaseEntries.mayBeGuardValue(stored) && hasDatabaseCache);
     }
 
     /** An entry of a database cache is a miss. */
@@ -101,63 +102,65 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
 
     @Override
     protected @Nullable Object lookup(Object key) {
-        byte[] name = nameOf(key);
-        Object found = find(key, name);
+        byte[] redisKey = redisKeyOf(key);
+        Object found = find(key, redisKey);
         if (found == null) {
-            misses.add(name);
-            noteIfWithoutPrimary(name);
+            recentMisses.add(redisKey);
+            markDirtyIfNoPrimary(redisKey);
         }
         return found;
     }
 
-    private @Nullable Object find(Object key, byte[] name) {
-        PendingChanges.Change change = pending.find(name);
+    private @Nullable Object find(Object key, byte[] redisKey) {
+        PendingChanges.Change change = pendingChanges.find(redisKey);
         if (change != null) {
-            return counted(name, change.value());
+            return countAndDecode(redisKey, change.value());
         }
-        Session session = near == null ? null : common.factory().session();
-        Tracked<NearValue> there = near == null ? null : near.find(name, session);
-        return there != null ? counted(name, there.value()) : outages.read(name, () -> ask(key, name, session));
+        Session session = near == null ? null : context.factory().session();
+        Tracked<NearValue> nearHit = near == null ? null : near.find(redisKey, session);
+        return nearHit != null
+                ? countAndDecode(redisKey, nearHit.value())
+                : outages.read(redisKey, () -> readFromRedis(key, redisKey, session));
     }
 
-    private void noteIfWithoutPrimary(byte[] missed) {
-        if (outages.lacksPrimary(missed)) {
-            outages.missedWithoutPrimary(scope(), missed);
+    private void markDirtyIfNoPrimary(byte[] redisKey) {
+        if (outages.lacksPrimary(redisKey)) {
+            outages.onMissWithoutPrimary(scope(), redisKey);
         }
     }
 
-    private @Nullable Object ask(Object key, byte[] name, @Nullable Session session) {
+    private @Nullable Object readFromRedis(Object key, byte[] redisKey, @Nullable Session session) {
         if (near == null) {
             return super.lookup(key);
         }
         NearValue found;
         try {
-            found = near.read(name);
+            found = near.read(redisKey);
         } catch (RuntimeException e) {
             throw translated(e);
         }
-        return near.mayShow(name, session) ? counted(name, found) : super.lookup(key);
+        return near.isFreshFor(redisKey, session) ? countAndDecode(redisKey, found) : super.lookup(key);
     }
 
     private RuntimeException translated(RuntimeException failure) {
-        RuntimeException known = common.factory().translateExceptionIfPossible(failure);
-        return known == null ? failure : known;
+        RuntimeException springException = context.factory().translateExceptionIfPossible(failure);
+        return springException == null ? failure : springException;
     }
 
     /** Updates the statistics as Spring's writer does for a read. */
-    private @Nullable Object counted(byte[] name, @Nullable NearValue found) {
-        common.statistics().incGets(getName());
+    private @Nullable Object countAndDecode(byte[] redisKey, @Nullable NearValue found) {
+        context.statistics().incGets(getName());
         if (found == null) {
-            common.statistics().incMisses(getName());
+            context.statistics().incMisses(getName());
             return null;
         }
-        common.statistics().incHits(getName());
-        return found.object(stored -> decode(name, stored));
+        context.statistics().incHits(getName());
+        return found.deserialize(stored -> decode(redisKey, stored));
     }
 
     /** Decodes a value that was read without the writer. */
     @Nullable
-    Object decode(byte[] name, byte[] stored) {
+    Object decode(byte[] redisKey, byte[] stored) {
         return deserializeCacheValue(stored);
     }
 
@@ -166,49 +169,51 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     boolean mayBlock() {
-        return BlockingThreads.here();
+        return BlockingThreads.mayBlockCurrentThread();
     }
 
     @Override
     public CompletableFuture<ValueWrapper> retrieve(Object key) {
-        byte[] name = nameOf(key);
-        CacheScope scopeInOutage = outages.lacksPrimary(name) ? scope() : null;
-        return findLater(key, name).whenComplete((found, failure) -> {
+        byte[] redisKey = redisKeyOf(key);
+        CacheScope scopeInOutage = outages.lacksPrimary(redisKey) ? scope() : null;
+        return findAsync(key, redisKey).whenComplete((found, failure) -> {
             if (found == null && failure == null) {
-                misses.add(name);
+                recentMisses.add(redisKey);
                 if (scopeInOutage != null) {
-                    outages.missedWithoutPrimary(scopeInOutage, name);
+                    outages.onMissWithoutPrimary(scopeInOutage, redisKey);
                 }
             }
         });
     }
 
-    private CompletableFuture<ValueWrapper> findLater(Object key, byte[] name) {
-        PendingChanges.Change change = pending.find(name);
+    private CompletableFuture<ValueWrapper> findAsync(Object key, byte[] redisKey) {
+        PendingChanges.Change change = pendingChanges.find(redisKey);
         if (change != null) {
-            return outages.readLater(
-                    name, CompletableFuture.completedFuture(toValueWrapper(counted(name, change.value()))));
+            return outages.readAsync(
+                    redisKey,
+                    CompletableFuture.completedFuture(toValueWrapper(countAndDecode(redisKey, change.value()))));
         }
-        Session session = near == null ? null : common.factory().session();
-        Tracked<NearValue> there = near == null ? null : near.find(name, session);
-        if (there != null) {
-            return CompletableFuture.completedFuture(toValueWrapper(counted(name, there.value())));
+        Session session = near == null ? null : context.factory().session();
+        Tracked<NearValue> nearHit = near == null ? null : near.find(redisKey, session);
+        if (nearHit != null) {
+            return CompletableFuture.completedFuture(toValueWrapper(countAndDecode(redisKey, nearHit.value())));
         }
-        if (outages.bypasses(name)) {
+        if (outages.checkBypass(redisKey)) {
             return CompletableFuture.completedFuture(null);
         }
-        return outages.readLater(name, askLater(key, name, session));
+        return outages.readAsync(redisKey, readFromRedisAsync(key, redisKey, session));
     }
 
-    private CompletableFuture<@Nullable ValueWrapper> askLater(Object key, byte[] name, @Nullable Session session) {
+    private CompletableFuture<@Nullable ValueWrapper> readFromRedisAsync(
+            Object key, byte[] redisKey, @Nullable Session session) {
         if (near == null) {
             return super.retrieve(key);
         }
-        return near.readLater(name)
-                .thenCompose(found -> near.mayShow(name, session)
-                        ? CompletableFuture.completedFuture(toValueWrapper(counted(name, found)))
+        return near.readAsync(redisKey)
+                .thenCompose(found -> near.isFreshFor(redisKey, session)
+                        ? CompletableFuture.completedFuture(toValueWrapper(countAndDecode(redisKey, found)))
                         : getCacheWriter()
-                                .retrieve(getName(), name)
+                                .retrieve(getName(), redisKey)
                                 .thenApply(
                                         bytes -> bytes == null ? null : toValueWrapper(deserializeCacheValue(bytes))))
                 .toCompletableFuture();
@@ -217,44 +222,44 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     @Override
     @SuppressWarnings("unchecked")
     public <T> @Nullable T get(Object key, Callable<T> loader) {
-        ValueWrapper known = get(key);
-        if (known != null) {
-            return (T) known.get();
+        ValueWrapper cached = get(key);
+        if (cached != null) {
+            return (T) cached.get();
         }
-        byte[] name = nameOf(key);
+        byte[] redisKey = redisKeyOf(key);
         CacheScope scope = scope();
-        SharedLoads.Turn turn =
-                await(common.loads().turn(name, this::isOwnFormat, outages.isAway(name), Thread.currentThread()));
-        if (turn.brought() != null) {
-            return (T) valueOf(turn.brought());
+        SharedLoads.LoadTicket ticket = await(context.loads()
+                .acquire(redisKey, this::isOwnFormat, outages.isUnavailable(redisKey), Thread.currentThread()));
+        if (ticket.sharedValue() != null) {
+            return (T) decodeLoaded(ticket.sharedValue());
         }
         byte[] loaded = null;
         try {
             T value = loadCacheValue(key, loader);
-            byte[] bytes = bytesOf(value);
-            Duration life = Expiries.ofSynchronizedLoad(this, key, value);
-            misses.take(name, false);
-            if (!turn.isOvertaken() && !skipsFill(name, bytes)) {
-                outages.fill(scope, name, () -> {
-                    store(name, bytes, life);
-                    if (turn.isOvertaken()) {
-                        remove(name);
+            byte[] bytes = encode(value);
+            Duration ttl = Expiries.ofSynchronizedLoad(this, key, value);
+            recentMisses.consume(redisKey, false);
+            if (!ticket.isSuperseded() && !trySkipFill(redisKey, bytes)) {
+                outages.fill(scope, redisKey, () -> {
+                    store(redisKey, bytes, ttl);
+                    if (ticket.isSuperseded()) {
+                        remove(redisKey);
                     }
                 });
             }
-            forget(name); // the near cache may have kept the miss
+            evictNear(redisKey); // the near cache may have kept the miss
             loaded = bytes;
             return value;
         } finally {
-            turn.end(loaded);
+            ticket.complete(loaded);
         }
     }
 
-    private static SharedLoads.Turn await(CompletableFuture<SharedLoads.Turn> turn) {
+    private static SharedLoads.LoadTicket await(CompletableFuture<SharedLoads.LoadTicket> ticket) {
         try {
-            return turn.get();
+            return ticket.get();
         } catch (InterruptedException e) {
-            turn.thenAccept(late -> late.end(null));
+            ticket.thenAccept(late -> late.complete(null));
             Thread.currentThread().interrupt();
             throw new IllegalStateException("Interrupted while another one loaded the value", e);
         } catch (ExecutionException e) {
@@ -265,19 +270,20 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     @Override
     @SuppressWarnings("unchecked")
     public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
-        byte[] name = nameOf(key);
+        byte[] redisKey = redisKeyOf(key);
         return retrieve(key)
-                .thenCompose(known -> known != null
-                        ? CompletableFuture.completedFuture((T) known.get())
-                        : turnLater(key, name)
-                                .thenComposeAsync(turn -> load(key, name, turn, loader), BlockingThreads.LATER));
+                .thenCompose(cached -> cached != null
+                        ? CompletableFuture.completedFuture((T) cached.get())
+                        : acquireTicket(key, redisKey)
+                                .thenComposeAsync(
+                                        ticket -> load(key, redisKey, ticket, loader), BlockingThreads.EXECUTOR));
     }
 
     @SuppressWarnings("unchecked")
     private <T> CompletableFuture<T> load(
-            Object key, byte[] name, SharedLoads.Turn turn, Supplier<CompletableFuture<T>> loader) {
-        if (turn.brought() != null) {
-            return CompletableFuture.completedFuture((T) valueOf(turn.brought()));
+            Object key, byte[] redisKey, SharedLoads.LoadTicket ticket, Supplier<CompletableFuture<T>> loader) {
+        if (ticket.sharedValue() != null) {
+            return CompletableFuture.completedFuture((T) decodeLoaded(ticket.sharedValue()));
         }
         CompletableFuture<T> loading;
         try {
@@ -286,47 +292,47 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             loading = CompletableFuture.failedFuture(e);
         }
         return loading.thenCompose(value -> {
-                    byte[] bytes = bytesOf(value);
-                    if (!isNameOf(key, name)) {
+                    byte[] bytes = encode(value);
+                    if (!stillMapsTo(key, redisKey)) {
                         // The load ended without the caller's context, so its value may be another tenant's.
                         return CompletableFuture.completedFuture(value);
                     }
                     CacheScope scope = scope();
-                    misses.take(name, false);
-                    return (turn.isOvertaken() || skipsFill(name, bytes)
+                    recentMisses.consume(redisKey, false);
+                    return (ticket.isSuperseded() || trySkipFill(redisKey, bytes)
                                     ? DONE
-                                    : writeLater(key, name, preProcessCacheValue(value), bytes))
-                            .thenCompose(done -> turn.isOvertaken()
-                                    ? outages.writeLater(scope, name, () -> removeLater(name))
+                                    : storeAsync(key, redisKey, preProcessCacheValue(value), bytes))
+                            .thenCompose(done -> ticket.isSuperseded()
+                                    ? outages.writeAsync(scope, redisKey, () -> removeAsync(redisKey))
                                     : DONE)
                             .thenApply(done -> {
-                                turn.end(bytes);
+                                ticket.complete(bytes);
                                 return value;
                             });
                 })
-                .whenComplete((value, failure) -> turn.end(null)); // unless it has shared a value
+                .whenComplete((value, failure) -> ticket.complete(null)); // unless it has shared a value
     }
 
     /** A load without the caller's context will not be cached, so no other caller should wait for it. */
-    private CompletableFuture<SharedLoads.Turn> turnLater(Object key, byte[] name) {
-        return isNameOf(key, name)
-                ? common.loads().turn(name, this::isOwnFormat, outages.isAway(name), null)
-                : CompletableFuture.completedFuture(common.loads().unshared(name));
+    private CompletableFuture<SharedLoads.LoadTicket> acquireTicket(Object key, byte[] redisKey) {
+        return stillMapsTo(key, redisKey)
+                ? context.loads().acquire(redisKey, this::isOwnFormat, outages.isUnavailable(redisKey), null)
+                : CompletableFuture.completedFuture(context.loads().unshared(redisKey));
     }
 
-    private boolean isNameOf(Object key, byte[] name) {
+    private boolean stillMapsTo(Object key, byte[] redisKey) {
         try {
-            return Arrays.equals(nameOf(key), name);
+            return Arrays.equals(redisKeyOf(key), redisKey);
         } catch (RuntimeException e) {
             return false; // the prefix needs a context that this thread lacks
         }
     }
 
-    private @Nullable Object valueOf(byte[] bytes) {
+    private @Nullable Object decodeLoaded(byte[] bytes) {
         return fromStoreValue(super.deserializeCacheValue(bytes));
     }
 
-    private byte[] bytesOf(@Nullable Object value) {
+    private byte[] encode(@Nullable Object value) {
         Object stored = preProcessCacheValue(value);
         if (stored == null) {
             throw new IllegalArgumentException(
@@ -338,51 +344,54 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
 
     @Override
     public void put(Object key, @Nullable Object value) {
-        byte[] name = nameOf(key);
-        byte[] bytes = bytesOf(value);
-        supersede(name);
-        boolean loaded = misses.take(name, outages.isAway(name));
-        if (loaded && skipsFill(name, bytes)) {
-            forget(name);
+        byte[] redisKey = redisKeyOf(key);
+        byte[] bytes = encode(value);
+        supersede(redisKey);
+        boolean followsMiss = recentMisses.consume(redisKey, outages.isUnavailable(redisKey));
+        if (followsMiss && trySkipFill(redisKey, bytes)) {
+            evictNear(redisKey);
             return;
         }
         if (mayBlock()) {
-            Duration life = Expiries.of(this, key, value);
+            Duration ttl = Expiries.of(this, key, value);
             // A replica's miss does not show that there is a primary.
-            if (loaded && common.factory().readsFromReplicas()) {
-                outages.fill(scope(), name, () -> store(name, bytes, life));
+            if (followsMiss && context.factory().readsFromReplicas()) {
+                outages.fill(scope(), redisKey, () -> store(redisKey, bytes, ttl));
             } else {
-                outages.write(scope(), name, () -> store(name, bytes, life));
+                outages.write(scope(), redisKey, () -> store(redisKey, bytes, ttl));
             }
         } else {
-            addPending(name, new NearValue(bytes), writeLater(key, name, value, bytes));
+            addPending(redisKey, new NearValue(bytes), storeAsync(key, redisKey, value, bytes));
         }
-        forget(name);
+        evictNear(redisKey);
     }
 
-    /** A loaded value must not wait for a failover, after which it could replace what other pods have evicted meanwhile. */
-    private boolean skipsFill(byte[] name, byte[] bytes) {
-        if (common.factory().readsFromReplicas() && mayBlock() && outages.isOnReplica(name, bytes)) {
+    /**
+     * Returns whether storing a loaded value is skipped because of an outage. It must not wait for a failover, after which it could restore
+     * what other processes have evicted meanwhile.
+     */
+    private boolean trySkipFill(byte[] redisKey, byte[] bytes) {
+        if (context.factory().readsFromReplicas() && mayBlock() && outages.isOnReplica(redisKey, bytes)) {
             return true;
         }
-        noteIfWithoutPrimary(name);
-        return outages.isAway(name) && outages.deferFill(scope(), name, bytes);
+        markDirtyIfNoPrimary(redisKey);
+        return outages.isUnavailable(redisKey) && outages.deferFill(scope(), redisKey, bytes);
     }
 
-    private void supersede(byte[] name) {
-        common.loads().overtake(name);
-        pending.supersede(name);
+    private void supersede(byte[] redisKey) {
+        context.loads().supersede(redisKey);
+        pendingChanges.supersede(redisKey);
     }
 
-    private void addPending(byte[] name, @Nullable NearValue value, CompletableFuture<?> answered) {
-        if (near != null || common.factory().readsFromReplicas()) { // otherwise reads queue behind the change
-            pending.add(name, new PendingChanges.Change(value, answered));
+    private void addPending(byte[] redisKey, @Nullable NearValue value, CompletableFuture<?> completion) {
+        if (near != null || context.factory().readsFromReplicas()) { // otherwise reads queue behind the change
+            pendingChanges.add(redisKey, new PendingChanges.Change(value, completion));
         }
     }
 
-    private void store(byte[] name, byte[] bytes, Duration life) {
+    private void store(byte[] redisKey, byte[] bytes, Duration ttl) {
         try {
-            getCacheWriter().put(getName(), name, bytes, life);
+            getCacheWriter().put(getName(), redisKey, bytes, ttl);
         } catch (RuntimeException e) {
             if (!outages.toleratesUnconfirmed(e)) {
                 throw e;
@@ -390,17 +399,17 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
     }
 
-    private CompletableFuture<Void> writeLater(Object key, byte[] name, @Nullable Object value, byte[] bytes) {
-        Duration life = Expiries.of(this, key, value);
-        return outages.writeLater(
+    private CompletableFuture<Void> storeAsync(Object key, byte[] redisKey, @Nullable Object value, byte[] bytes) {
+        Duration ttl = Expiries.of(this, key, value);
+        return outages.writeAsync(
                         scope(),
-                        name,
+                        redisKey,
                         () -> getCacheWriter()
-                                .store(getName(), name, bytes, life)
+                                .store(getName(), redisKey, bytes, ttl)
                                 .exceptionallyCompose(failure -> outages.toleratesUnconfirmed(failure)
                                         ? DONE
                                         : CompletableFuture.failedFuture(failure)))
-                .thenRun(() -> forget(name));
+                .thenRun(() -> evictNear(redisKey));
     }
 
     @Override
@@ -408,36 +417,36 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         if (value == null && !isAllowNullValues()) {
             return get(key);
         }
-        byte[] name = nameOf(key);
-        byte[] bytes = bytesOf(value);
-        Duration life = Expiries.of(this, key, value);
-        byte[] there = getCacheWriter().putIfAbsent(getName(), name, bytes, life);
-        if (there != null && !isOwnFormat(there)) {
-            remove(name);
-            there = getCacheWriter().putIfAbsent(getName(), name, bytes, life);
+        byte[] redisKey = redisKeyOf(key);
+        byte[] bytes = encode(value);
+        Duration ttl = Expiries.of(this, key, value);
+        byte[] existing = getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl);
+        if (existing != null && !isOwnFormat(existing)) {
+            remove(redisKey);
+            existing = getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl);
         }
-        forget(name);
-        return there == null ? null : new SimpleValueWrapper(fromStoreValue(deserializeCacheValue(there)));
+        evictNear(redisKey);
+        return existing == null ? null : new SimpleValueWrapper(fromStoreValue(deserializeCacheValue(existing)));
     }
 
     @Override
     public void evict(Object key) {
-        evict(scope(), nameOf(key));
+        evict(scope(), redisKeyOf(key));
     }
 
-    private void evict(CacheScope scope, byte[] name) {
-        supersede(name);
+    private void evict(CacheScope scope, byte[] redisKey) {
+        supersede(redisKey);
         if (mayBlock()) {
-            outages.write(scope, name, () -> remove(name));
+            outages.write(scope, redisKey, () -> remove(redisKey));
         } else {
-            addPending(name, null, outages.writeLater(scope, name, () -> removeLater(name)));
+            addPending(redisKey, null, outages.writeAsync(scope, redisKey, () -> removeAsync(redisKey)));
         }
-        forget(name);
+        evictNear(redisKey);
     }
 
     @Override
     public Runnable prepareEviction(@Nullable Object key) {
-        return new Eviction(scope(), key == null ? null : CacheScope.textOf(nameOf(key)));
+        return new Eviction(scope(), key == null ? null : CacheScope.textOf(redisKeyOf(key)));
     }
 
     private record Eviction(CacheScope scope, @Nullable String redisKey) implements Runnable {
@@ -454,48 +463,49 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     @Override
     public boolean evictIfPresent(Object key) {
         boolean[] removed = {false};
-        byte[] name = nameOf(key);
-        supersede(name);
-        outages.write(scope(), name, () -> removed[0] = remove(name));
-        forget(name);
+        byte[] redisKey = redisKeyOf(key);
+        supersede(redisKey);
+        outages.write(scope(), redisKey, () -> removed[0] = remove(redisKey));
+        evictNear(redisKey);
         return removed[0];
     }
 
-    /** Removes an entry in Redis, by its name there. */
-    boolean remove(byte[] name) {
-        long began = System.nanoTime();
+    /** Deletes an entry in Redis, and returns whether it existed. */
+    boolean remove(byte[] redisKey) {
+        long startNanos = System.nanoTime();
         try {
-            return removeOnce(name);
+            return removeOnce(redisKey);
         } catch (RuntimeException e) {
-            if (!isCutShort(e, began)) {
+            if (!isRetryable(e, startNanos)) {
                 throw e;
             }
-            return removeOnce(name);
+            return removeOnce(redisKey);
         }
     }
 
     /** The client does not repeat a DEL, whose count could differ. A cache can, unless its caller has waited long already. */
-    private static boolean isCutShort(Throwable failure, long began) {
-        return failure.getCause() instanceof OutcomeUnknownException && System.nanoTime() - began < REPEATED_WITHIN;
+    private static boolean isRetryable(Throwable failure, long startNanos) {
+        return failure.getCause() instanceof OutcomeUnknownException
+                && System.nanoTime() - startNanos < DELETE_RETRY_WINDOW_NANOS;
     }
 
-    boolean removeOnce(byte[] name) {
-        try (RedisConnection connection = common.factory().getConnection()) {
-            Long removed = connection.keyCommands().del(name);
-            common.statistics().incDeletes(getName());
+    boolean removeOnce(byte[] redisKey) {
+        try (RedisConnection connection = context.factory().getConnection()) {
+            Long removed = connection.keyCommands().del(redisKey);
+            context.statistics().incDeletes(getName());
             return removed != null && removed > 0;
         }
     }
 
-    private CompletableFuture<Void> removeLater(byte[] name) {
-        common.statistics().incDeletes(getName());
-        ReactiveRedisConnectionFactory factory = common.factory();
-        long began = System.nanoTime();
+    private CompletableFuture<Void> removeAsync(byte[] redisKey) {
+        context.statistics().incDeletes(getName());
+        ReactiveRedisConnectionFactory factory = context.factory();
+        long startNanos = System.nanoTime();
         Mono<Long> removal = Mono.usingWhen(
                 Mono.fromSupplier(factory::getReactiveConnection),
-                connection -> connection.keyCommands().del(ByteBuffer.wrap(name)),
+                connection -> connection.keyCommands().del(ByteBuffer.wrap(redisKey)),
                 ReactiveRedisConnection::closeLater);
-        return removal.onErrorResume(failure -> isCutShort(failure, began), failure -> removal)
+        return removal.onErrorResume(failure -> isRetryable(failure, startNanos), failure -> removal)
                 .then()
                 .toFuture();
     }
@@ -509,15 +519,15 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         if (mayBlock()) {
             invalidate(scope);
         } else {
-            BlockingThreads.LATER.execute(() -> invalidate(scope));
+            BlockingThreads.EXECUTOR.execute(() -> invalidate(scope));
         }
     }
 
     @Override
     public void clear(String keyPattern) {
-        pending.supersedeAll();
+        pendingChanges.supersedeAll();
         super.clear(keyPattern);
-        forgetAll(scope());
+        evictAllNear(scope());
     }
 
     @Override
@@ -527,24 +537,24 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     private void invalidate(CacheScope scope) {
-        common.loads().overtakeAll(scope);
-        pending.supersedeAll();
-        outages.empty(scope);
-        forgetAll(scope);
+        context.loads().supersedeAll(scope);
+        pendingChanges.supersedeAll();
+        outages.clear(scope);
+        evictAllNear(scope);
     }
 
-    void forgetAll(CacheScope scope) {
+    void evictAllNear(CacheScope scope) {
         if (near != null) {
-            near.forgetAll(scope.prefix().getBytes(StandardCharsets.ISO_8859_1));
+            near.evictPrefix(scope.prefix().getBytes(StandardCharsets.ISO_8859_1));
         }
     }
 
     void removeAll(CacheScope scope) {
-        if (common.clearing() != Clearing.DEFAULT) {
+        if (context.clearStrategy() != ClearStrategy.KEYS) {
             new PinnedKeyCache(this, scope.patternBytes()).clear();
             return;
         }
-        BooleanSupplier removal = removal(scope);
+        BooleanSupplier removal = incrementalRemoval(scope);
         boolean done;
         do {
             done = removal.getAsBoolean();
@@ -552,15 +562,15 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     /** As {@link #removeAll}, one step per call; true after the last. A failed step can be repeated. */
-    BooleanSupplier removal(CacheScope scope) {
-        ScanRemoval sweep = new ScanRemoval(
-                common.factory(),
+    BooleanSupplier incrementalRemoval(CacheScope scope) {
+        ScanRemoval scan = new ScanRemoval(
+                context.factory(),
                 scope.patternBytes(),
-                count -> common.statistics().incDeletesBy(getName(), count));
+                count -> context.statistics().incDeletesBy(getName(), count));
         return () -> {
-            if (common.clearing() != Clearing.OWN && !scope.hasWildcardPrefix()) {
+            if (context.clearStrategy() != ClearStrategy.CUSTOM && !scope.hasWildcardPrefix()) {
                 try {
-                    return sweep.step();
+                    return scan.step();
                 } catch (RuntimeException e) {
                     if (!isForbidden(e)) {
                         throw translated(e);
@@ -572,17 +582,17 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         };
     }
 
-    /** The servers' user may have the rights for Spring's commands only. */
+    /** The Redis user's ACL may allow only the commands that Spring uses. */
     private static boolean isForbidden(RuntimeException failure) {
-        String answer = String.valueOf(
+        String message = String.valueOf(
                 NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
-        return answer.contains("NOPERM") || answer.contains("ERR unknown command");
+        return message.contains("NOPERM") || message.contains("ERR unknown command");
     }
 
     /** Drops a key that this JVM has changed, without waiting for the invalidation. */
-    void forget(byte[] name) {
+    void evictNear(byte[] redisKey) {
         if (near != null) {
-            near.forget(name);
+            near.evict(redisKey);
         }
     }
 }

@@ -11,7 +11,10 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.core.env.Environment;
 
-/** Spring Cache in Redis, with near caches and without failures, as {@code spring.cache.*} and {@code lockstep.*} say. */
+/**
+ * Auto-configuration that adds near caches and tolerance of Redis outages to Spring Cache, configured by {@code spring.cache.*} and
+ * {@code lockstep.*}.
+ */
 @AutoConfiguration(after = LockstepAutoConfiguration.class)
 @ConditionalOnProperty(name = "lockstep.enabled", havingValue = "true", matchIfMissing = true)
 @EnableConfigurationProperties(LockstepCacheProperties.class)

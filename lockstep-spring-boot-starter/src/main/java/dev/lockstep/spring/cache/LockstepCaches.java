@@ -16,44 +16,48 @@ import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.util.ReflectionUtils;
 
-/** Replaces Spring Boot's cache manager. Beside its extended caches, it returns those of {@link NamedCaches} beans. */
+/**
+ * The replacement for Spring Boot's cache manager. It returns Lockstep's caches in place of Spring's, and those of {@link NamedCaches}
+ * beans.
+ */
 final class LockstepCaches extends RedisCacheManager {
 
     /** Since Spring 7. */
-    private static final @Nullable Method RESET = ReflectionUtils.findMethod(RedisCacheManager.class, "resetCaches");
+    private static final @Nullable Method RESET_CACHES_METHOD =
+            ReflectionUtils.findMethod(RedisCacheManager.class, "resetCaches");
 
     private final CacheExtender extender;
     private final CacheNames databaseNames;
-    private final ObjectProvider<NamedCaches> otherKinds;
-    private final Map<String, Cache> decided = new ConcurrentHashMap<>();
+    private final ObjectProvider<NamedCaches> cacheProviders;
+    private final Map<String, Cache> resolvedCaches = new ConcurrentHashMap<>();
 
-    LockstepCaches(CacheExtender extender, CacheNames databaseNames, ObjectProvider<NamedCaches> otherKinds) {
+    LockstepCaches(CacheExtender extender, CacheNames databaseNames, ObjectProvider<NamedCaches> cacheProviders) {
         super(
-                extender.common.writer(),
-                extender.parts.defaults(),
-                extender.parts.manager().isAllowRuntimeCacheCreation(),
-                extender.parts.configurations());
-        setTransactionAware(extender.parts.manager().isTransactionAware());
+                extender.context.writer(),
+                extender.accessor.defaults(),
+                extender.accessor.manager().isAllowRuntimeCacheCreation(),
+                extender.accessor.configurations());
+        setTransactionAware(extender.accessor.manager().isTransactionAware());
         this.extender = extender;
         this.databaseNames = databaseNames;
-        this.otherKinds = otherKinds;
+        this.cacheProviders = cacheProviders;
     }
 
     @Override
     public @Nullable Cache getCache(String name) {
-        Cache cache = decided.get(name);
+        Cache cache = resolvedCaches.get(name);
         if (cache == null) {
-            // Not earlier: these beans may need this one.
-            cache = otherKinds
+            // Resolved lazily, since these beans may depend on this one.
+            cache = cacheProviders
                     .orderedStream()
-                    .flatMap(kind -> Stream.ofNullable(kind.cache(name)))
+                    .flatMap(provider -> Stream.ofNullable(provider.cache(name)))
                     .findFirst()
                     .orElseGet(() -> super.getCache(name));
             if (cache instanceof RedisCacheAdapter adapter) {
                 cache = adapter.target(); // whose native cache is the ReadThrough
             }
             if (cache != null) {
-                decided.put(name, cache);
+                resolvedCaches.put(name, cache);
             }
         }
         return cache;
@@ -65,7 +69,7 @@ final class LockstepCaches extends RedisCacheManager {
         databaseNames.patterns().stream()
                 .filter(name -> !CacheNames.hasWildcard(name))
                 .forEach(names::add);
-        otherKinds.orderedStream().forEach(kind -> names.addAll(kind.names()));
+        cacheProviders.orderedStream().forEach(provider -> names.addAll(provider.names()));
         return Collections.unmodifiableSet(names);
     }
 
@@ -84,8 +88,8 @@ final class LockstepCaches extends RedisCacheManager {
 
     /** Overrides a method of Spring 7. The application may have configured how Spring Data resets caches. */
     public void resetCaches() {
-        if (RESET != null) {
-            ReflectionUtils.invokeMethod(RESET, extender.parts.manager());
+        if (RESET_CACHES_METHOD != null) {
+            ReflectionUtils.invokeMethod(RESET_CACHES_METHOD, extender.accessor.manager());
         }
         for (String name : getCacheNames()) {
             Cache cache = getCache(name);

@@ -8,9 +8,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A value as it is kept in this JVM: its bytes, and the object made of them if all callers may have the same.
- *
- * <p>Otherwise each caller gets its own object, as from Redis, since it may change the object. Thread-safe.
+ * A value in the in-process near cache: its bytes, and the deserialized object if that is immutable. Otherwise each caller gets its own
+ * object, as from Redis. Thread-safe.
  */
 final class NearValue {
 
@@ -37,23 +36,22 @@ final class NearValue {
     };
 
     private final byte[] bytes;
-    private volatile @Nullable Object shared;
+    private volatile @Nullable Object sharedObject;
 
     NearValue(byte[] bytes) {
         this.bytes = bytes;
     }
 
-    /** The object that {@code reader} makes of the bytes. */
     @Nullable
-    Object object(Function<byte[], @Nullable Object> reader) {
-        Object known = shared;
-        if (known != null) {
-            return known;
+    Object deserialize(Function<byte[], @Nullable Object> deserializer) {
+        Object cached = sharedObject;
+        if (cached != null) {
+            return cached;
         }
-        Object made = reader.apply(bytes);
-        if (made != null && ImmutableTypes.is(made.getClass())) {
-            shared = made;
+        Object decoded = deserializer.apply(bytes);
+        if (decoded != null && ImmutableTypes.isImmutable(decoded.getClass())) {
+            sharedObject = decoded;
         }
-        return made;
+        return decoded;
     }
 }

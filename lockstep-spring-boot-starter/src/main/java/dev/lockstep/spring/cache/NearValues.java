@@ -10,52 +10,55 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
-/** The near cache of one Spring cache. It also serves requests that have seen more than this JVM has. */
+/**
+ * The in-process near cache of one Spring cache. It honours a request's read-your-writes session, which may include writes made through
+ * other processes.
+ */
 final class NearValues implements AutoCloseable {
 
-    private final NearCache<byte[], NearValue> kept;
+    private final NearCache<byte[], NearValue> nearCache;
     private final LongAdder hits = new LongAdder();
 
     NearValues(View<?, ?> view, NearCacheSpec spec) {
-        kept = NearCache.over(view.codec(NearValue.CODEC), spec);
+        nearCache = NearCache.over(view.codec(NearValue.CODEC), spec);
     }
 
     /**
-     * The kept value, if it is valid without contacting a server; else null.
+     * The cached value, if it is valid without contacting a server; else null.
      *
      * @param session of the request; null if there is none
      */
     @Nullable
     Tracked<NearValue> find(byte[] key, @Nullable Session session) {
-        Tracked<NearValue> found = session == null ? kept.kept(key) : kept.kept(key, session);
+        Tracked<NearValue> found = session == null ? nearCache.kept(key) : nearCache.kept(key, session);
         if (found != null) {
             hits.increment();
         }
         return found;
     }
 
-    /** Reads a value from Redis and keeps it; null if there is none. */
+    /** Reads a value from Redis and caches it; null if there is none. */
     @Nullable
     NearValue read(byte[] key) {
-        return kept.get(key);
+        return nearCache.get(key);
     }
 
     /** As {@link #read}, without waiting. */
-    CompletionStage<@Nullable NearValue> readLater(byte[] key) {
-        return kept.getAsync(key);
+    CompletionStage<@Nullable NearValue> readAsync(byte[] key) {
+        return nearCache.getAsync(key);
     }
 
     /** Whether the value just read may be returned: a replica may lack what the session has seen elsewhere. */
-    boolean mayShow(byte[] key, @Nullable Session session) {
-        return session == null || kept.kept(key, session) != null;
+    boolean isFreshFor(byte[] key, @Nullable Session session) {
+        return session == null || nearCache.kept(key, session) != null;
     }
 
-    void forget(byte[] key) {
-        kept.invalidate(key);
+    void evict(byte[] key) {
+        nearCache.invalidate(key);
     }
 
-    void forgetAll(byte[] prefix) {
-        kept.invalidatePrefix(prefix);
+    void evictPrefix(byte[] prefix) {
+        nearCache.invalidatePrefix(prefix);
     }
 
     long hits() {
@@ -63,11 +66,11 @@ final class NearValues implements AutoCloseable {
     }
 
     NearCacheStats stats() {
-        return kept.stats();
+        return nearCache.stats();
     }
 
     @Override
     public void close() {
-        kept.close();
+        nearCache.close();
     }
 }

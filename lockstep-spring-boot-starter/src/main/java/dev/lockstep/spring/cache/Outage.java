@@ -15,16 +15,19 @@ import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.util.DigestUtils;
 
-/** The keys that this process must remove from a shard before it reads them again. Thread-safe. */
+/**
+ * One outage of a Redis shard. It collects the <em>dirty</em> cache keys, whose changes could not be sent, and deletes them when the shard
+ * is back, before this process reads them again. Thread-safe.
+ */
 final class Outage {
 
     private static final Logger log = LoggerFactory.getLogger(Outage.class);
 
-    /** With more changed keys than this, their whole scopes are cleared. */
-    private static final int MOST = 100_000;
+    /** Beyond this, whole scopes (all entries under a cache's key prefix) are cleared instead. */
+    private static final int MAX_DIRTY_KEYS = 100_000;
 
-    private static final int REMOVED_TOGETHER = 500;
-    private static final String NO_VALUE = "";
+    private static final int DELETE_BATCH_SIZE = 500;
+    private static final String ALWAYS_DELETE = "";
 
     /** Replicas may lack the last writes to a few keys. After this many failures in a row, only a sample of reads is tried. */
     private static final int MAX_READ_FAILURES = 8;
@@ -32,137 +35,137 @@ final class Outage {
     private static final int READS_PER_SAMPLE = 100;
 
     private final LockstepConnectionFactory factory;
-    private final byte[] probe;
+    private final byte[] probeKey;
     private final PendingClears pendingClears;
 
-    /** For each key, the digest of a value with which it may stay, or {@link #NO_VALUE}. */
+    /** For each key, the digest of a value with which it need not be deleted, or {@link #ALWAYS_DELETE}. */
     @GuardedBy("this")
-    private final Map<ByteBuffer, String> changed = new LinkedHashMap<>();
+    private final Map<ByteBuffer, String> digestByDirtyKey = new LinkedHashMap<>();
 
     /** The keys whose removal is under way. */
     @GuardedBy("this")
     private Set<ByteBuffer> removing = Set.of();
 
-    /** The scopes whose keys found no room. */
+    /** The scopes whose dirty keys exceeded the limit. */
     @GuardedBy("this")
-    private final Set<CacheScope> overflown = new LinkedHashSet<>();
+    private final Set<CacheScope> overflowedScopes = new LinkedHashSet<>();
 
     @GuardedBy("this")
-    private boolean over;
+    private boolean ended;
 
-    private volatile boolean takesWrites;
+    private volatile boolean acceptsWrites;
     private final AtomicInteger readFailures = new AtomicInteger();
     private final AtomicInteger skippedReads = new AtomicInteger();
     private final AtomicBoolean callFailed = new AtomicBoolean();
 
-    /** @param probe a key whose shard is back once it can be read */
-    Outage(LockstepConnectionFactory factory, byte[] probe, PendingClears pendingClears) {
+    /** @param probeKey a key whose shard is back once it can be read */
+    Outage(LockstepConnectionFactory factory, byte[] probeKey, PendingClears pendingClears) {
         this.factory = factory;
-        this.probe = probe;
+        this.probeKey = probeKey;
         this.pendingClears = pendingClears;
     }
 
-    /** False while the outage is known only from the topology. It then defers only the changes of keys that it has noted. */
+    /** False while the outage is known only from the topology. Then only changes of keys that are already dirty are deferred. */
     boolean hasFailedCall() {
         return callFailed.get();
     }
 
     /** Returns whether this is the first. */
-    boolean callFailed() {
+    boolean recordFailedCall() {
         return !callFailed.getAndSet(true);
     }
 
-    void readFailed() {
+    void onReadFailed() {
         readFailures.incrementAndGet();
     }
 
-    void readSucceeded() {
+    void onReadSucceeded() {
         readFailures.set(0);
     }
 
-    synchronized boolean isInvalidated(byte[] key) {
-        ByteBuffer name = ByteBuffer.wrap(key);
-        return changed.containsKey(name) || removing.contains(name) || !overflown.isEmpty();
+    synchronized boolean isDirty(byte[] key) {
+        ByteBuffer wrappedKey = ByteBuffer.wrap(key);
+        return digestByDirtyKey.containsKey(wrappedKey) || removing.contains(wrappedKey) || !overflowedScopes.isEmpty();
     }
 
     boolean allowsRead() {
         return readFailures.get() < MAX_READ_FAILURES || skippedReads.incrementAndGet() % READS_PER_SAMPLE == 0;
     }
 
-    /** Notes a key for removal; false if the outage is over already. */
-    boolean note(CacheScope scope, byte[] key) {
-        return note(scope, key, NO_VALUE);
+    /** Marks a key for deletion; false if the outage has already ended. */
+    boolean markDirty(CacheScope scope, byte[] key) {
+        return markDirty(scope, key, ALWAYS_DELETE);
     }
 
     /** Every bypassed read loads its value. Removing all these keys would empty the cache just when it is back. */
-    boolean noteUnlessEqual(CacheScope scope, byte[] key, byte[] value) {
-        return note(scope, key, DigestUtils.md5DigestAsHex(value));
+    boolean markDirtyUnlessEqual(CacheScope scope, byte[] key, byte[] value) {
+        return markDirty(scope, key, DigestUtils.md5DigestAsHex(value));
     }
 
-    private synchronized boolean note(CacheScope scope, byte[] key, String digest) {
-        ByteBuffer name = ByteBuffer.wrap(key);
-        if (over) {
+    private synchronized boolean markDirty(CacheScope scope, byte[] key, String digest) {
+        ByteBuffer wrappedKey = ByteBuffer.wrap(key);
+        if (ended) {
             return false;
         }
-        if (changed.size() < MOST || changed.containsKey(name)) {
-            merge(name, digest);
-        } else if (overflown.size() >= PendingClears.MAX_SCOPES && !overflown.contains(scope)) {
+        if (digestByDirtyKey.size() < MAX_DIRTY_KEYS || digestByDirtyKey.containsKey(wrappedKey)) {
+            merge(wrappedKey, digest);
+        } else if (overflowedScopes.size() >= PendingClears.MAX_SCOPES && !overflowedScopes.contains(scope)) {
             throw PendingClears.capacityExceeded(scope);
-        } else if (overflown.add(scope) && !scope.hasPrefix()) {
+        } else if (overflowedScopes.add(scope) && !scope.hasPrefix()) {
             log.warn(
                     "More than {} entries have changed while Redis was away, and the cache {} may show old values until they expire."
                             + " It has no key prefix, so emptying it would empty the database. Set spring.cache.redis.use-key-prefix=true",
-                    MOST,
+                    MAX_DIRTY_KEYS,
                     scope.cache().getName());
         }
         return true;
     }
 
-    /** Whether the repair is under way. Changes then go to the shard: noting them would keep a busy cache's repair from ending. */
-    boolean takesWrites() {
-        return takesWrites;
+    /** Whether the repair is under way. Changes then go to the shard: marking them dirty would keep a busy cache's repair from ending. */
+    boolean acceptsWrites() {
+        return acceptsWrites;
     }
 
     /**
-     * Removes all noted keys. Fails if the shard cannot be reached, and may then be called again.
+     * Deletes all dirty keys. Fails if the shard is unreachable, and may then be called again.
      *
-     * @param relapse runs if changes have gone to the shard, and are noted again from now on
+     * @param onOutageResumed runs if the shard fails again after it had accepted writes
      */
-    void repair(Runnable relapse) {
+    void repair(Runnable onOutageResumed) {
         try (RedisConnection connection = factory.getConnection()) {
-            connection.stringCommands().get(probe);
-            for (Map<ByteBuffer, String> some = take(); !some.isEmpty(); some = take()) {
+            connection.stringCommands().get(probeKey);
+            for (Map<ByteBuffer, String> batch = takeBatch(); !batch.isEmpty(); batch = takeBatch()) {
                 try {
-                    byte[][] outdated = outdated(some);
+                    byte[][] outdated = findOutdated(batch);
                     if (outdated.length > 0) {
                         connection.keyCommands().del(outdated);
                     }
-                    takesWrites = true;
+                    acceptsWrites = true;
                 } catch (RuntimeException e) {
-                    if (takesWrites) {
-                        takesWrites = false;
-                        relapse.run();
+                    if (acceptsWrites) {
+                        acceptsWrites = false;
+                        onOutageResumed.run();
                     }
-                    giveBack(some);
+                    requeue(batch);
                     throw e;
                 }
             }
         }
     }
 
-    private byte[][] outdated(Map<ByteBuffer, String> noted) {
-        List<ByteBuffer> loaded = noted.keySet().stream()
-                .filter(key -> !NO_VALUE.equals(noted.get(key)))
+    private byte[][] findOutdated(Map<ByteBuffer, String> batch) {
+        List<ByteBuffer> loaded = batch.keySet().stream()
+                .filter(key -> !ALWAYS_DELETE.equals(batch.get(key)))
                 .toList();
         List<?> stored =
                 factory.lockstep().primary().bytes().batch(calls -> loaded.forEach(key -> calls.get(bytes(key))));
-        Set<ByteBuffer> outdated = new LinkedHashSet<>(noted.keySet());
+        Set<ByteBuffer> outdated = new LinkedHashSet<>(batch.keySet());
         for (int i = 0; i < loaded.size(); i++) {
-            if (stored.get(i) instanceof RuntimeException failure && Outages.isOutage(failure)) {
+            if (stored.get(i) instanceof RuntimeException failure && OutageTracker.isOutage(failure)) {
                 throw failure;
             }
             if (stored.get(i) instanceof byte[] value
-                    && DigestUtils.md5DigestAsHex(value).equals(noted.get(loaded.get(i)))) {
+                    && DigestUtils.md5DigestAsHex(value).equals(batch.get(loaded.get(i)))) {
                 outdated.remove(loaded.get(i));
             }
         }
@@ -170,33 +173,33 @@ final class Outage {
     }
 
     @SuppressWarnings("ByteBufferBackingArray") // each wraps a whole array
-    private static byte[] bytes(ByteBuffer name) {
-        return name.array();
+    private static byte[] bytes(ByteBuffer wrappedKey) {
+        return wrappedKey.array();
     }
 
-    /** Takes the next keys to remove. A key that is noted again is removed again. The outage ends when none is left. */
-    private synchronized Map<ByteBuffer, String> take() {
-        overflown.stream().filter(CacheScope::hasPrefix).forEach(pendingClears::add);
-        overflown.clear();
-        Map<ByteBuffer, String> some = new LinkedHashMap<>();
-        changed.entrySet().stream()
-                .limit(REMOVED_TOGETHER)
-                .forEach(entry -> some.put(entry.getKey(), entry.getValue()));
-        some.keySet().forEach(changed::remove);
-        removing = some.keySet();
-        over = some.isEmpty();
-        return some;
+    /** Takes the next keys to delete. A key that is marked again is deleted again. The outage ends when none is left. */
+    private synchronized Map<ByteBuffer, String> takeBatch() {
+        overflowedScopes.stream().filter(CacheScope::hasPrefix).forEach(pendingClears::add);
+        overflowedScopes.clear();
+        Map<ByteBuffer, String> batch = new LinkedHashMap<>();
+        digestByDirtyKey.entrySet().stream()
+                .limit(DELETE_BATCH_SIZE)
+                .forEach(entry -> batch.put(entry.getKey(), entry.getValue()));
+        batch.keySet().forEach(digestByDirtyKey::remove);
+        removing = batch.keySet();
+        ended = batch.isEmpty();
+        return batch;
     }
 
-    private synchronized void giveBack(Map<ByteBuffer, String> some) {
-        some.forEach(this::merge);
+    private synchronized void requeue(Map<ByteBuffer, String> batch) {
+        batch.forEach(this::merge);
     }
 
     private synchronized void merge(ByteBuffer key, String digest) {
-        changed.merge(key, digest, (one, other) -> one.equals(other) ? one : NO_VALUE);
+        digestByDirtyKey.merge(key, digest, (one, other) -> one.equals(other) ? one : ALWAYS_DELETE);
     }
 
     synchronized void giveUp() {
-        over = true;
+        ended = true;
     }
 }

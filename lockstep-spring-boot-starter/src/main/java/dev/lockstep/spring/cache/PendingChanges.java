@@ -13,15 +13,15 @@ import org.jspecify.annotations.Nullable;
 final class PendingChanges {
 
     /** @param value null for an eviction */
-    record Change(@Nullable NearValue value, CompletableFuture<?> answered) {}
+    record Change(@Nullable NearValue value, CompletableFuture<?> completion) {}
 
     private final Map<ByteBuffer, Change> byKey = new ConcurrentHashMap<>();
 
     void add(byte[] key, Change change) {
-        ByteBuffer name = ByteBuffer.wrap(key);
-        byKey.put(name, change);
-        change.answered.whenComplete((result, failure) ->
-                byKey.computeIfPresent(name, (same, latest) -> latest.answered.isDone() ? null : latest));
+        ByteBuffer wrappedKey = ByteBuffer.wrap(key);
+        byKey.put(wrappedKey, change);
+        change.completion.whenComplete((result, failure) ->
+                byKey.computeIfPresent(wrappedKey, (same, latest) -> latest.completion.isDone() ? null : latest));
     }
 
     @Nullable
@@ -31,14 +31,14 @@ final class PendingChanges {
 
     /** A later change of the key makes the pending one read as a miss. */
     void supersede(byte[] key) {
-        byKey.computeIfPresent(ByteBuffer.wrap(key), (name, change) -> asEviction(change));
+        byKey.computeIfPresent(ByteBuffer.wrap(key), (wrappedKey, change) -> asEviction(change));
     }
 
     void supersedeAll() {
-        byKey.replaceAll((name, change) -> asEviction(change));
+        byKey.replaceAll((wrappedKey, change) -> asEviction(change));
     }
 
     private static Change asEviction(Change change) {
-        return new Change(null, change.answered);
+        return new Change(null, change.completion);
     }
 }

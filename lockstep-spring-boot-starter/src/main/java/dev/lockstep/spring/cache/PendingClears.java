@@ -16,19 +16,22 @@ import org.springframework.core.NestedExceptionUtils;
 import org.springframework.data.redis.RedisConnectionFailureException;
 import reactor.core.scheduler.Schedulers;
 
-/** The scopes that could not be cleared at once. This process bypasses them until it has cleared them. Thread-safe. */
+/**
+ * Retries cache clears that could not run at once, for example during an outage. Until a scope (a cache's entries under one key prefix) is
+ * cleared, this process bypasses it. Thread-safe.
+ */
 final class PendingClears implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(PendingClears.class);
-    private static final long AFTER_OUTAGE_MILLIS = 100;
-    private static final long AFTER_ERROR_MILLIS = 2000;
+    private static final long OUTAGE_RETRY_MILLIS = 100;
+    private static final long ERROR_RETRY_MILLIS = 2000;
 
     static final int MAX_SCOPES = 100_000;
 
     private final LockstepConnectionFactory factory;
 
     /** For each cache, the number of requests for each scope: a request that comes during a removal needs another removal. */
-    private final Map<LockstepCache, Map<CacheScope, Long>> requests = new HashMap<>();
+    private final Map<LockstepCache, Map<CacheScope, Long>> requestCounts = new HashMap<>();
 
     /** How many pending scopes have each prefix, by its length. Each read consults this, without a lock. */
     private final Map<Integer, Map<String, Integer>> prefixesByLength = new ConcurrentHashMap<>();
@@ -41,7 +44,7 @@ final class PendingClears implements AutoCloseable {
     }
 
     synchronized void checkCapacity(CacheScope scope) {
-        if (!has(scope) && requests.getOrDefault(scope.cache(), Map.of()).size() >= MAX_SCOPES) {
+        if (!has(scope) && requestCounts.getOrDefault(scope.cache(), Map.of()).size() >= MAX_SCOPES) {
             throw capacityExceeded(scope);
         }
     }
@@ -53,11 +56,11 @@ final class PendingClears implements AutoCloseable {
     }
 
     synchronized void add(CacheScope scope) {
-        Map<CacheScope, Long> pending = requests.computeIfAbsent(scope.cache(), any -> new LinkedHashMap<>());
+        Map<CacheScope, Long> pending = requestCounts.computeIfAbsent(scope.cache(), any -> new LinkedHashMap<>());
         if (pending.merge(scope, 1L, Long::sum) == 1) {
             countPrefix(scope.prefix(), 1);
             if (pending.size() == 1) {
-                new PendingClear(scope, 1).later(0);
+                new PendingClear(scope, 1).schedule(0);
             }
         }
     }
@@ -65,25 +68,25 @@ final class PendingClears implements AutoCloseable {
     /**
      * Starts the next removal of the cache. It has one at a time, so that many tenants do not occupy all threads in an outage.
      *
-     * @param served how many requests the last removal has served; 0 if it has failed
+     * @param servedRequests how many requests the last removal has served; 0 if it has failed
      */
-    private synchronized void completed(CacheScope scope, long served) {
-        Map<CacheScope, Long> pending = Objects.requireNonNull(requests.get(scope.cache()));
+    private synchronized void onRemovalEnded(CacheScope scope, long servedRequests) {
+        Map<CacheScope, Long> pending = Objects.requireNonNull(requestCounts.get(scope.cache()));
         long requested = Objects.requireNonNull(pending.remove(scope));
-        if (requested == served) {
+        if (requested == servedRequests) {
             countPrefix(scope.prefix(), -1);
         } else {
             pending.put(scope, requested); // at the end, so that a busy or failing tenant does not starve the others
         }
         if (pending.isEmpty()) {
-            requests.remove(scope.cache());
+            requestCounts.remove(scope.cache());
             warned.remove(scope.cache());
             log.info(
                     "Caches use Redis again for {}, which has been emptied",
                     scope.cache().getName());
         } else {
             Map.Entry<CacheScope, Long> next = pending.entrySet().iterator().next();
-            new PendingClear(next.getKey(), next.getValue()).later(served == 0 ? AFTER_ERROR_MILLIS : 0);
+            new PendingClear(next.getKey(), next.getValue()).schedule(servedRequests == 0 ? ERROR_RETRY_MILLIS : 0);
         }
     }
 
@@ -97,11 +100,11 @@ final class PendingClears implements AutoCloseable {
     }
 
     synchronized boolean has(CacheScope scope) {
-        return requests.getOrDefault(scope.cache(), Map.of()).containsKey(scope);
+        return requestCounts.getOrDefault(scope.cache(), Map.of()).containsKey(scope);
     }
 
     /** Decides by the key, since caches without prefixes share their entries. */
-    boolean cover(byte[] key) {
+    boolean coversKey(byte[] key) {
         if (prefixesByLength.isEmpty()) {
             return false;
         }
@@ -111,8 +114,8 @@ final class PendingClears implements AutoCloseable {
                         && group.getValue().containsKey(text.substring(0, group.getKey())));
     }
 
-    synchronized List<String> names() {
-        return requests.keySet().stream().map(LockstepCache::getName).toList();
+    synchronized List<String> cacheNames() {
+        return requestCounts.keySet().stream().map(LockstepCache::getName).toList();
     }
 
     @Override
@@ -125,35 +128,35 @@ final class PendingClears implements AutoCloseable {
 
         private final CacheScope scope;
         private final BooleanSupplier removal;
-        private final long serves;
+        private final long servedRequests;
 
-        PendingClear(CacheScope scope, long serves) {
+        PendingClear(CacheScope scope, long servedRequests) {
             this.scope = scope;
-            this.serves = serves;
-            this.removal = scope.cache().removal(scope);
+            this.servedRequests = servedRequests;
+            this.removal = scope.cache().incrementalRemoval(scope);
         }
 
-        void later(long millis) {
+        void schedule(long delayMillis) {
             if (!closed) {
-                Schedulers.boundedElastic().schedule(this::step, millis, TimeUnit.MILLISECONDS);
+                Schedulers.boundedElastic().schedule(this::step, delayMillis, TimeUnit.MILLISECONDS);
             }
         }
 
         private void step() {
             try {
                 if (removal.getAsBoolean()) {
-                    scope.cache().forgetAll(scope);
-                    completed(scope, serves);
+                    scope.cache().evictAllNear(scope);
+                    onRemovalEnded(scope, servedRequests);
                 } else {
-                    later(0);
+                    schedule(0);
                 }
             } catch (RuntimeException e) {
-                failed(e);
+                onFailure(e);
             }
         }
 
-        private void failed(RuntimeException failure) {
-            boolean outage = Outages.isOutage(failure);
+        private void onFailure(RuntimeException failure) {
+            boolean outage = OutageTracker.isOutage(failure);
             if (!outage && !closed && factory.isRunning() && warned.add(scope.cache())) {
                 log.warn(
                         "The cache {} cannot be emptied: {}. This process loads its values and tries again until the cause is gone",
@@ -161,9 +164,9 @@ final class PendingClears implements AutoCloseable {
                         NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
             }
             if (outage) {
-                later(AFTER_OUTAGE_MILLIS);
+                schedule(OUTAGE_RETRY_MILLIS);
             } else {
-                completed(scope, 0);
+                onRemovalEnded(scope, 0);
             }
         }
     }

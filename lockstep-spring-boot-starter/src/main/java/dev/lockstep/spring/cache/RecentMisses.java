@@ -16,8 +16,12 @@ final class RecentMisses {
         byHash.set(indexOf(key), key);
     }
 
-    /** @param keep whether further callers may be loading the key */
-    boolean take(byte[] key, boolean keep) {
+    /**
+     * Returns whether the key was recently missed, and removes it.
+     *
+     * @param keep whether to leave it, since further callers may be loading the key
+     */
+    boolean consume(byte[] key, boolean keep) {
         int index = indexOf(key);
         byte[] missed = byHash.get(index);
         boolean found = Arrays.equals(missed, key);

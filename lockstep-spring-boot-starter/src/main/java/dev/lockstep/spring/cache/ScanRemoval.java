@@ -16,40 +16,40 @@ import org.springframework.data.redis.connection.RedisConnection;
 /** Removes the entries of a cache by SCAN and UNLINK, so that Redis serves others in between. For one thread at a time. */
 final class ScanRemoval {
 
-    private static final int KEYS_OF_A_STEP = 1000;
+    private static final int SCAN_COUNT = 1000;
 
     /** Slots may move for hours, and a caller may be waiting. */
-    private static final int MOST_PASSES = 3;
+    private static final int MAX_PASSES = 3;
 
     private final LockstepConnectionFactory factory;
-    private final ScanArgs matching;
-    private final IntConsumer removed;
+    private final ScanArgs scanArgs;
+    private final IntConsumer onRemoved;
     private ScanCursor cursor = ScanCursor.INITIAL;
-    private List<String> layout = List.of();
+    private List<String> layoutAtPassStart = List.of();
     private int passes;
 
     /**
-     * @param star the name in Redis of the cache's key {@code *}
-     * @param removed learns how many entries each step has removed
+     * @param rawPattern the cache's key prefix followed by {@code *}, not escaped
+     * @param onRemoved receives the number of entries that each step removed
      */
-    ScanRemoval(LockstepConnectionFactory factory, byte[] star, IntConsumer removed) {
+    ScanRemoval(LockstepConnectionFactory factory, byte[] rawPattern, IntConsumer onRemoved) {
         this.factory = factory;
-        this.matching = new ScanArgs().match(pattern(star)).limit(KEYS_OF_A_STEP);
-        this.removed = removed;
+        this.scanArgs = new ScanArgs().match(escapePrefix(rawPattern)).limit(SCAN_COUNT);
+        this.onRemoved = onRemoved;
     }
 
     /** Only the last star is a wildcard: a prefix such as {@code prices[eu]} means itself. */
-    private static byte[] pattern(byte[] star) {
-        int wildcard = star.length - 1;
-        while (wildcard >= 0 && star[wildcard] != '*') {
+    private static byte[] escapePrefix(byte[] rawPattern) {
+        int wildcard = rawPattern.length - 1;
+        while (wildcard >= 0 && rawPattern[wildcard] != '*') {
             wildcard--;
         }
         ByteArrayOutputStream pattern = new ByteArrayOutputStream();
-        for (int i = 0; i < star.length; i++) {
-            if (i != wildcard && "*?[]\\".indexOf(star[i]) >= 0) {
+        for (int i = 0; i < rawPattern.length; i++) {
+            if (i != wildcard && "*?[]\\".indexOf(rawPattern[i]) >= 0) {
                 pattern.write('\\');
             }
-            pattern.write(star[i]);
+            pattern.write(rawPattern[i]);
         }
         return pattern.toByteArray();
     }
@@ -57,28 +57,28 @@ final class ScanRemoval {
     /** Makes one step; true if it was the last. After a failure the next call repeats that step only. */
     boolean step() {
         boolean first = cursor == ScanCursor.INITIAL;
-        KeyScanCursor<byte[]> found;
+        KeyScanCursor<byte[]> page;
         try {
-            found = factory.lockstep().primary().bytes().sync().scan(cursor, matching);
+            page = factory.lockstep().primary().bytes().sync().scan(cursor, scanArgs);
         } catch (NotSentException e) {
             if (first || !hasAllPrimaries()) {
                 throw e;
             }
-            cursor = ScanCursor.INITIAL; // it was that of a former primary
+            cursor = ScanCursor.INITIAL; // the cursor belonged to a former primary
             return false;
         }
         if (first) {
-            layout = layout();
+            layoutAtPassStart = currentLayout();
         }
-        if (!found.getKeys().isEmpty()) {
+        if (!page.getKeys().isEmpty()) {
             try (RedisConnection connection = factory.getConnection()) {
-                connection.keyCommands().unlink(found.getKeys().toArray(byte[][]::new));
+                connection.keyCommands().unlink(page.getKeys().toArray(byte[][]::new));
             }
-            removed.accept(found.getKeys().size());
+            onRemoved.accept(page.getKeys().size());
         }
-        cursor = found.isFinished() ? ScanCursor.INITIAL : found;
+        cursor = page.isFinished() ? ScanCursor.INITIAL : page;
         // A slot may have moved to a shard that was done, or a new primary may have brought entries back.
-        return found.isFinished() && (layout.equals(layout()) || ++passes == MOST_PASSES);
+        return page.isFinished() && (layoutAtPassStart.equals(currentLayout()) || ++passes == MAX_PASSES);
     }
 
     private boolean hasAllPrimaries() {
@@ -87,7 +87,7 @@ final class ScanRemoval {
                 .allMatch(primary -> primary != null && primary.reachable());
     }
 
-    private List<String> layout() {
+    private List<String> currentLayout() {
         List<String> all = new ArrayList<>();
         for (Shard shard : factory.lockstep().topology().shards()) {
             Node primary = shard.primary();

@@ -8,48 +8,48 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One load for one key, however many threads and processes ask for it at once.
+ * Coalesces concurrent loads of a cache key, across threads and processes.
  *
- * <p>The first caller loads. The other threads of this process wait for its result, and one of them loads if it fails.
- * {@link LoadClaims} decides between processes. Thread-safe.
+ * <p>The first caller loads. The other threads of this process wait for its result, and one of them loads if it fails. Between processes, a
+ * lock key in Redis ({@link LoadClaims}) decides. Thread-safe.
  */
 final class SharedLoads {
 
-    private final ConcurrentMap<ByteBuffer, Turn> underWay = new ConcurrentHashMap<>();
+    private final ConcurrentMap<ByteBuffer, LoadTicket> inFlightByKey = new ConcurrentHashMap<>();
     private final LoadClaims claims;
 
     SharedLoads(LoadClaims claims) {
         this.claims = claims;
     }
 
-    /** The outcome of asking to load a key: another caller has loaded the value, or this one must load it and end its turn. */
-    final class Turn {
+    /** Either the value that another caller has loaded, or the duty to load it and then call {@link #complete}. */
+    final class LoadTicket {
 
         private final ByteBuffer key;
-        private final byte[] name;
-        private final @Nullable Thread loader;
+        private final byte[] keyBytes;
+        private final @Nullable Thread loaderThread;
         private final CompletableFuture<byte @Nullable []> result = new CompletableFuture<>();
-        private byte @Nullable [] brought;
+        private byte @Nullable [] sharedValue;
         private volatile LoadClaims.@Nullable Claim claim;
-        private volatile boolean overtaken;
+        private volatile boolean superseded;
 
-        private Turn(byte[] name, @Nullable Thread loader) {
-            this.key = ByteBuffer.wrap(name);
-            this.name = name;
-            this.loader = loader;
+        private LoadTicket(byte[] keyBytes, @Nullable Thread loaderThread) {
+            this.key = ByteBuffer.wrap(keyBytes);
+            this.keyBytes = keyBytes;
+            this.loaderThread = loaderThread;
         }
 
         /** The value that another caller has loaded; null if the caller has to load. */
-        byte @Nullable [] brought() {
-            return brought;
+        byte @Nullable [] sharedValue() {
+            return sharedValue;
         }
 
         /**
          * Whether this process has changed the key since the load began, so that what was loaded may be old. The caller must ask again
          * after writing the value: a change after that also reaches Redis later.
          */
-        boolean isOvertaken() {
-            return overtaken;
+        boolean isSuperseded() {
+            return superseded;
         }
 
         /**
@@ -57,84 +57,85 @@ final class SharedLoads {
          *
          * @param value what was loaded; null if that has failed
          */
-        void end(byte @Nullable [] value) {
-            underWay.remove(key, this);
+        void complete(byte @Nullable [] value) {
+            inFlightByKey.remove(key, this);
             if (result.complete(value)) {
-                release();
+                releaseClaim();
             }
         }
 
         /** Lets other processes load the key. */
-        private void release() {
+        private void releaseClaim() {
             LoadClaims.Claim held = claim;
             if (held != null) {
-                held.end();
+                held.release();
             }
         }
 
-        private Turn found(byte[] value) {
-            brought = value;
-            end(value);
+        private LoadTicket completeWithExisting(byte[] value) {
+            sharedValue = value;
+            complete(value);
             return this;
         }
     }
 
     /**
-     * Waits for the caller's turn, or for the value.
+     * Completes when the caller must load the key, or another caller has loaded it.
      *
-     * @param isValue whether bytes that are found at the key count as its value
-     * @param alone whether to ask no other process
-     * @param loader the thread that will load; null if that is not known yet
+     * @param isValue whether bytes found at the key count as its value
+     * @param localOnly whether to skip the coordination with other processes
+     * @param loaderThread the thread that will load; null if that is not known yet
      */
-    CompletableFuture<Turn> turn(byte[] key, Predicate<byte[]> isValue, boolean alone, @Nullable Thread loader) {
-        Turn mine = new Turn(key, loader);
-        Turn other = underWay.putIfAbsent(mine.key, mine);
+    CompletableFuture<LoadTicket> acquire(
+            byte[] key, Predicate<byte[]> isValue, boolean localOnly, @Nullable Thread loaderThread) {
+        LoadTicket ticket = new LoadTicket(key, loaderThread);
+        LoadTicket other = inFlightByKey.putIfAbsent(ticket.key, ticket);
         if (other == null) {
-            return alone ? CompletableFuture.completedFuture(mine) : claimed(mine, isValue);
+            return localOnly ? CompletableFuture.completedFuture(ticket) : claimAcrossProcesses(ticket, isValue);
         }
-        if (loader != null && other.loader == loader) { // the loading thread asks for its own key
-            return CompletableFuture.completedFuture(mine);
+        if (loaderThread != null && other.loaderThread == loaderThread) { // the loading thread asks for its own key
+            return CompletableFuture.completedFuture(ticket);
         }
         return other.result.thenCompose(value -> {
             if (value == null) {
-                return turn(key, isValue, alone, loader);
+                return acquire(key, isValue, localOnly, loaderThread);
             }
-            mine.brought = value;
-            return CompletableFuture.completedFuture(mine);
+            ticket.sharedValue = value;
+            return CompletableFuture.completedFuture(ticket);
         });
     }
 
-    /** A turn for which no other caller waits. */
-    Turn unshared(byte[] key) {
-        return new Turn(key, null);
+    /** A ticket for which no other caller waits. */
+    LoadTicket unshared(byte[] key) {
+        return new LoadTicket(key, null);
     }
 
     /** Call before this process changes a key, so that later callers do not get the result of a running load. */
-    void overtake(byte[] key) {
-        overtake(underWay.remove(ByteBuffer.wrap(key)));
+    void supersede(byte[] key) {
+        supersede(inFlightByKey.remove(ByteBuffer.wrap(key)));
     }
 
-    /** As {@link #overtake(byte[])}, for all keys of a scope. */
-    void overtakeAll(CacheScope scope) {
+    /** As {@link #supersede(byte[])}, for all keys of a scope. */
+    void supersedeAll(CacheScope scope) {
         String prefix = scope.prefix();
-        for (Turn turn : underWay.values()) {
-            if (CacheScope.textOf(turn.name).startsWith(prefix)) {
-                overtake(turn.name);
+        for (LoadTicket ticket : inFlightByKey.values()) {
+            if (CacheScope.textOf(ticket.keyBytes).startsWith(prefix)) {
+                supersede(ticket.keyBytes);
             }
         }
     }
 
-    private static void overtake(@Nullable Turn turn) {
-        if (turn != null) {
-            turn.overtaken = true;
-            turn.release();
+    private static void supersede(@Nullable LoadTicket ticket) {
+        if (ticket != null) {
+            ticket.superseded = true;
+            ticket.releaseClaim();
         }
     }
 
-    private CompletableFuture<Turn> claimed(Turn mine, Predicate<byte[]> isValue) {
-        return claims.claim(mine.name, isValue).thenApply(claim -> {
-            mine.claim = claim;
-            return claim.found() == null ? mine : mine.found(claim.found());
+    private CompletableFuture<LoadTicket> claimAcrossProcesses(LoadTicket ticket, Predicate<byte[]> isValue) {
+        return claims.claim(ticket.keyBytes, isValue).thenApply(claim -> {
+            ticket.claim = claim;
+            return claim.existingValue() == null ? ticket : ticket.completeWithExisting(claim.existingValue());
         });
     }
 }

@@ -17,31 +17,28 @@ import org.springframework.data.redis.core.RedisTemplate;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * The parts of a cache writer, read by reflection.
+ * The internals of a {@link RedisCacheWriter}, read by reflection.
  *
- * @param factory the servers that it writes to
- * @param statistics where it counts
- * @param writer an equal writer whose calls wait for the server's reply
- * @param clearing how it empties a cache
+ * @param writer an equivalent writer whose calls wait for the server's reply
  */
 record WriterParts(
         RedisConnectionFactory factory,
         CacheStatisticsCollector statistics,
         RedisCacheWriter writer,
-        Clearing clearing) {
+        ClearStrategy clearStrategy) {
     /* Since Spring Data 4 the writer does not wait by default, so a failed write goes unnoticed. It has no getters, and the
      * release of Spring Data that this module is compiled against cannot create a waiting one. */
 
-    private static final String ASYNCHRONOUS = "asynchronousWrites";
+    private static final String ASYNC_WRITES_FIELD = "asynchronousWrites";
 
     /** How a writer empties a cache. */
-    enum Clearing {
+    enum ClearStrategy {
         /** By KEYS, which holds up the server: a {@link ScanRemoval} takes its place. */
-        DEFAULT,
-        /** By Spring's SCAN, or under a lock. A sweep removes the same entries, and takes over after an outage. */
-        CHOSEN,
+        KEYS,
+        /** By Spring's SCAN, or under a lock. A {@link ScanRemoval} removes the same entries, and takes over after an outage. */
+        SCAN_OR_LOCKING,
         /** By the application's own code, which may spare entries. Nothing takes its place. */
-        OWN
+        CUSTOM
     }
 
     /** @throws IllegalStateException if the writer lacks these parts; the message says why */
@@ -49,10 +46,10 @@ record WriterParts(
         if (isCustom(writer)) {
             return ofCustom(writer);
         }
-        RedisConnectionFactory factory = part(writer, "connectionFactory", RedisConnectionFactory.class);
-        CacheStatisticsCollector statistics = part(writer, "statistics", CacheStatisticsCollector.class);
-        if (ReflectionUtils.findField(writer.getClass(), ASYNCHRONOUS) == null) {
-            return new WriterParts(factory, statistics, writer, clearing(writer));
+        RedisConnectionFactory factory = readField(writer, "connectionFactory", RedisConnectionFactory.class);
+        CacheStatisticsCollector statistics = readField(writer, "statistics", CacheStatisticsCollector.class);
+        if (ReflectionUtils.findField(writer.getClass(), ASYNC_WRITES_FIELD) == null) {
+            return new WriterParts(factory, statistics, writer, clearStrategy(writer));
         }
         try {
             Constructor<? extends RedisCacheWriter> constructor = writer.getClass()
@@ -63,17 +60,17 @@ record WriterParts(
                             CacheStatisticsCollector.class,
                             BatchStrategy.class,
                             boolean.class);
-            RedisCacheWriter waiting = BeanUtils.instantiateClass(
+            RedisCacheWriter synchronousWriter = BeanUtils.instantiateClass(
                     constructor,
                     factory,
-                    part(writer, "sleepTime", Duration.class),
-                    part(writer, "lockTtl", RedisCacheWriter.TtlFunction.class),
+                    readField(writer, "sleepTime", Duration.class),
+                    readField(writer, "lockTtl", RedisCacheWriter.TtlFunction.class),
                     statistics,
-                    part(writer, "batchStrategy", BatchStrategy.class),
+                    readField(writer, "batchStrategy", BatchStrategy.class),
                     false);
-            return new WriterParts(factory, statistics, waiting, clearing(writer));
+            return new WriterParts(factory, statistics, synchronousWriter, clearStrategy(writer));
         } catch (NoSuchMethodException e) {
-            throw unknown("a constructor");
+            throw unsupportedRelease("a constructor");
         }
     }
 
@@ -96,28 +93,32 @@ record WriterParts(
                         subject + " uses a RedisTemplate with transaction support. Expected one without");
             }
         }
-        return new WriterParts(factories.get(0), CacheStatisticsCollector.none(), writer, Clearing.OWN);
+        return new WriterParts(factories.get(0), CacheStatisticsCollector.none(), writer, ClearStrategy.CUSTOM);
     }
 
-    private static Clearing clearing(RedisCacheWriter writer) {
-        Class<?> strategy = part(writer, "batchStrategy", BatchStrategy.class).getClass();
+    private static ClearStrategy clearStrategy(RedisCacheWriter writer) {
+        Class<?> strategy =
+                readField(writer, "batchStrategy", BatchStrategy.class).getClass();
         if (strategy.getEnclosingClass() != BatchStrategies.class) {
-            return Clearing.OWN;
+            return ClearStrategy.CUSTOM;
         }
-        boolean locks = part(writer, "sleepTime", Duration.class).compareTo(Duration.ZERO) > 0;
-        return strategy == BatchStrategies.keys().getClass() && !locks ? Clearing.DEFAULT : Clearing.CHOSEN;
+        boolean locks = readField(writer, "sleepTime", Duration.class).compareTo(Duration.ZERO) > 0;
+        return strategy == BatchStrategies.keys().getClass() && !locks
+                ? ClearStrategy.KEYS
+                : ClearStrategy.SCAN_OR_LOCKING;
     }
 
-    private static <T> T part(RedisCacheWriter writer, String name, Class<T> type) {
+    private static <T> T readField(RedisCacheWriter writer, String name, Class<T> type) {
         Field field = ReflectionUtils.findField(writer.getClass(), name, type);
         if (field == null) {
-            throw unknown("the field " + name);
+            throw unsupportedRelease("the field " + name);
         }
         ReflectionUtils.makeAccessible(field);
         return type.cast(ReflectionUtils.getField(field, writer));
     }
 
-    private static IllegalStateException unknown(String what) {
-        return new IllegalStateException("this release of Spring Data Redis lacks " + what + " of its cache writer");
+    private static IllegalStateException unsupportedRelease(String missingMember) {
+        return new IllegalStateException(
+                "this release of Spring Data Redis lacks " + missingMember + " of its cache writer");
     }
 }

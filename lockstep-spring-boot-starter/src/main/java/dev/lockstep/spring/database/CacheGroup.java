@@ -12,7 +12,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.springframework.util.function.SingletonSupplier;
 
-/** The database caches that one name or pattern of {@code lockstep.cache} covers. They are namespaces of one {@code ReadThrough}. */
+/**
+ * The settings and shared state of the Spring caches that one name or pattern under {@code lockstep.cache} covers. They are namespaces of a
+ * single {@code ReadThrough}, which keeps them consistent with a database.
+ */
 final class CacheGroup {
 
     final String pattern;
@@ -20,8 +23,8 @@ final class CacheGroup {
     final CacheOpener opener;
 
     private final ExtendedManagers managers;
-    private final Set<String> logged = ConcurrentHashMap.newKeySet();
-    private final SingletonSupplier<KeyResolver> rootKeys = SingletonSupplier.of(this::createRootKeys);
+    private final Set<String> loggedTopics = ConcurrentHashMap.newKeySet();
+    private final SingletonSupplier<KeyResolver> rootResolver = SingletonSupplier.of(this::createRootResolver);
 
     CacheGroup(
             String pattern,
@@ -34,14 +37,16 @@ final class CacheGroup {
         opener = new CacheOpener(Objects.requireNonNull(settings.database()), () -> open.apply(this));
     }
 
-    /** Does not depend on which cache a process uses first, since all must agree on it. */
+    /**
+     * The group's representative cache name. It is derived from the pattern, since all processes must agree on it whichever cache they use
+     * first.
+     */
     String rootName() {
         String stem = CacheNames.stem(pattern);
         return stem.isEmpty() ? "~any" : stem;
     }
 
-    /** What the names of its properties begin with. */
-    String property() {
+    String propertyPrefix() {
         return CacheNames.property("lockstep.cache", pattern);
     }
 
@@ -50,14 +55,14 @@ final class CacheGroup {
     }
 
     String levelSetting() {
-        return property() + ".database=" + levelName();
+        return propertyPrefix() + ".database=" + levelName();
     }
 
     /** The setting that makes these database caches. */
     String mainSetting() {
         return settings.follow().isEmpty()
                 ? levelSetting()
-                : property() + ".follow=" + String.join(",", settings.follow());
+                : propertyPrefix() + ".follow=" + String.join(",", settings.follow());
     }
 
     boolean fillsOnPut() {
@@ -68,11 +73,11 @@ final class CacheGroup {
         return settings.fillOnPut() == FillOnPut.ANY_LOAD;
     }
 
-    KeyResolver rootKeys() {
-        return rootKeys.obtain();
+    KeyResolver rootResolver() {
+        return rootResolver.obtain();
     }
 
-    private KeyResolver createRootKeys() {
+    private KeyResolver createRootResolver() {
         String inactiveReason = managers.inactiveReason();
         if (inactiveReason != null) {
             throw new IllegalStateException(mainSetting() + " cannot take effect: " + inactiveReason);
@@ -80,16 +85,16 @@ final class CacheGroup {
         return new KeyResolver(this, managers.define(rootName()), "", null);
     }
 
-    KeyResolver keysOf(CacheDefinition definition) {
+    KeyResolver resolverFor(CacheDefinition definition) {
         return new KeyResolver(
                 this,
                 definition,
-                definition.client() == managers.defaultClient() ? "" : definition.manager(),
-                rootKeys());
+                definition.client() == managers.defaultClient() ? "" : definition.managerName(),
+                rootResolver());
     }
 
     /** True once per topic, for all caches of the group together. */
     boolean shouldLog(String topic) {
-        return !logged.contains(topic) && logged.add(topic);
+        return !loggedTopics.contains(topic) && loggedTopics.add(topic);
     }
 }

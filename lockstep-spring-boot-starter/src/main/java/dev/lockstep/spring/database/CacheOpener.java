@@ -12,26 +12,26 @@ import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Opens a cache when it is first needed: the database may still be migrated, or be away for a moment.
+ * Opens a database-backed cache lazily, since the database may still be migrating or briefly unreachable.
  *
- * <p>Opening takes connections from the pool. The first attempt belongs to the application's start. Later ones have a thread of their
- * own, since the callers may hold all connections by then.
+ * <p>Opening takes connections from the pool. The first attempt runs on the caller's thread during startup. Later ones get their own
+ * thread, since the callers may hold all connections by then.
  */
 final class CacheOpener {
 
     /** An open cache. */
-    record OpenCache(ReadThrough<Object, Object> values, ValueSource source) {}
+    record OpenCache(ReadThrough<Object, Object> readThrough, ValueSource source) {}
 
     /** How long after the start of an attempt callers that hold connections still wait for it. */
-    private static final long PATIENCE = TimeUnit.SECONDS.toNanos(1);
+    private static final long OPEN_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private record Attempt(CompletableFuture<OpenCache> result, long began) {}
+    private record Attempt(CompletableFuture<OpenCache> result, long startNanos) {}
 
     private final Level level;
     private final Supplier<OpenCache> opener;
-    private volatile @Nullable OpenCache parts;
-    private volatile @Nullable RuntimeException failure;
-    private @Nullable Attempt last;
+    private volatile @Nullable OpenCache opened;
+    private volatile @Nullable RuntimeException lastFailure;
+    private @Nullable Attempt lastAttempt;
 
     /** @param opener is called again after a failure */
     CacheOpener(Level level, Supplier<OpenCache> opener) {
@@ -49,48 +49,48 @@ final class CacheOpener {
      * @throws DataAccessResourceFailureException if the database is away, or the caller has to give its connection back first
      */
     OpenCache get() {
-        OpenCache known = parts;
-        if (known == null) {
-            known = await(PATIENCE);
+        OpenCache cache = opened;
+        if (cache == null) {
+            cache = await(OPEN_WAIT_NANOS);
         }
-        if (known == null) {
+        if (cache == null) {
             throw new DataAccessResourceFailureException(
                     "A cache is not open yet: its database was away when the application"
                             + " started, and it now waits for a connection from the pool. Repeat the transaction");
         }
-        return known;
+        return cache;
     }
 
     /** For a reader, which can do without the cache: null if it is not open, and the caller may hold a connection. */
     @Nullable
-    OpenCache find() {
-        OpenCache known = parts;
-        return known == null ? await(0) : known;
+    OpenCache getOrNull() {
+        OpenCache cache = opened;
+        return cache == null ? await(0) : cache;
     }
 
-    /** How it follows the database's log, in words. Asks no server. */
-    String following() {
-        OpenCache parts = this.parts;
-        if (parts == null && failure instanceof IllegalStateException wrong) {
-            return "not open, so its calls fail: " + wrong.getMessage();
+    /** Describes how the cache is following the database's change log, for health details. Contacts no server. */
+    String describeFollowStatus() {
+        OpenCache opened = this.opened;
+        if (opened == null && lastFailure instanceof IllegalStateException misconfiguration) {
+            return "not open, so its calls fail: " + misconfiguration.getMessage();
         }
-        return parts == null
+        return opened == null
                 ? "not open, since its database was away"
-                : parts.values().followStatus().map(String::valueOf).orElse("follows no log on prepare");
+                : opened.readThrough().followStatus().map(String::valueOf).orElse("follows no log on prepare");
     }
 
     /** Completes when the cache is open, or this attempt has failed. */
-    CompletableFuture<OpenCache> later() {
-        return attempt().result();
+    CompletableFuture<OpenCache> openAsync() {
+        return getOrStartAttempt().result();
     }
 
-    private @Nullable OpenCache await(long patience) {
-        Attempt attempt = attempt();
+    private @Nullable OpenCache await(long waitNanos) {
+        Attempt attempt = getOrStartAttempt();
         CompletableFuture<@Nullable OpenCache> result = attempt.result().thenApply(open -> open);
         if (TransactionSynchronizationManager.isSynchronizationActive()
                 || !TransactionSynchronizationManager.getResourceMap().isEmpty()) {
             result = result.completeOnTimeout(
-                    null, attempt.began() + patience - System.nanoTime(), TimeUnit.NANOSECONDS);
+                    null, attempt.startNanos() + waitNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
         }
         try {
             return result.join();
@@ -99,33 +99,33 @@ final class CacheOpener {
         }
     }
 
-    private Attempt attempt() {
+    private Attempt getOrStartAttempt() {
         Attempt next = new Attempt(new CompletableFuture<>(), System.nanoTime());
-        Executor thread;
+        Executor executor;
         synchronized (this) {
-            if (last != null && !last.result().isCompletedExceptionally()) {
-                return last;
+            if (lastAttempt != null && !lastAttempt.result().isCompletedExceptionally()) {
+                return lastAttempt;
             }
             // During the start, another thread could not get the beans that this one is making.
-            thread = last == null ? Runnable::run : CacheOpener::inBackground;
-            last = next;
+            executor = lastAttempt == null ? Runnable::run : CacheOpener::runInBackground;
+            lastAttempt = next;
         }
-        next.result().completeAsync(this::open, thread);
+        next.result().completeAsync(this::open, executor);
         return next;
     }
 
     private OpenCache open() {
         try {
             OpenCache open = opener.get();
-            parts = open;
+            opened = open;
             return open;
         } catch (RuntimeException e) {
-            failure = e;
+            lastFailure = e;
             throw e;
         }
     }
 
-    static void inBackground(Runnable work) {
+    static void runInBackground(Runnable work) {
         Thread thread = new Thread(work, "lockstep-cache-opening");
         thread.setDaemon(true);
         thread.start();

@@ -4,7 +4,7 @@ import dev.lockstep.readthrough.Agreement;
 import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.internal.CacheNames;
-import dev.lockstep.spring.internal.ForeignVariables;
+import dev.lockstep.spring.internal.ForeignVariableBindHandler;
 import java.time.Duration;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -16,20 +16,23 @@ import org.springframework.core.env.Environment;
 /** Derives a database cache's {@link CacheSpec} from the settings of Spring's own cache of that name. */
 final class CacheSpecs {
 
-    private static final Duration LONGEST_ABSENCE = Duration.ofMinutes(5);
+    private static final Duration MAX_NULL_TTL = Duration.ofMinutes(5);
 
-    /** Binds {@code lockstep.near-cache.NAME} without defaults, since the default lease depends on the level. */
+    /**
+     * Binds {@code lockstep.near-cache.NAME} without defaults. The default lease (how long the near cache may serve a deleted key) depends
+     * on the consistency level.
+     */
     record Near(@Nullable Long entries, @Nullable Duration lease) {
 
-        private static final long ENTRIES = 10_000;
-        private static final Duration LEASE = Duration.ofMillis(500);
+        private static final long DEFAULT_ENTRIES = 10_000;
+        private static final Duration SOON_EQUAL_LEASE = Duration.ofMillis(500);
 
-        /** Each transaction that changes the cache waits for it. */
-        private static final Duration SHORT_LEASE = Duration.ofMillis(50);
+        /** Short, since each transaction that changes the cache waits this long. */
+        private static final Duration NEVER_OLDER_LEASE = Duration.ofMillis(50);
 
-        CacheSpec<Object> in(CacheSpec<Object> spec, Level level) {
-            Duration usual = level == Level.SOON_EQUAL ? LEASE : SHORT_LEASE;
-            return spec.near(entries == null ? ENTRIES : entries, lease == null ? usual : lease);
+        CacheSpec<Object> applyTo(CacheSpec<Object> spec, Level level) {
+            Duration defaultLease = level == Level.SOON_EQUAL ? SOON_EQUAL_LEASE : NEVER_OLDER_LEASE;
+            return spec.near(entries == null ? DEFAULT_ENTRIES : entries, lease == null ? defaultLease : lease);
         }
     }
 
@@ -38,22 +41,22 @@ final class CacheSpecs {
     /** @param isAutoConfigured if not, or with a pattern, each cache of the group may have its own expiry */
     static CacheSpec<Object> of(CacheGroup group, boolean isAutoConfigured, Environment environment) {
         Level level = group.opener.level();
-        PlainEntries plain = group.rootKeys().plain();
+        SpringCacheFormat springFormat = group.rootResolver().springFormat();
         boolean isSingle = isAutoConfigured && !CacheNames.hasWildcard(group.pattern);
-        Duration expiry = isSingle ? plain.maxExpiry() : PlainEntries.MAX_EXPIRY;
-        Duration absence = expiry.compareTo(LONGEST_ABSENCE) < 0 ? expiry : LONGEST_ABSENCE;
-        CacheSpec<Object> spec = CacheSpec.of(plain)
+        Duration expiry = isSingle ? springFormat.maxExpiry() : SpringCacheFormat.MAX_EXPIRY;
+        Duration nullTtl = expiry.compareTo(MAX_NULL_TTL) < 0 ? expiry : MAX_NULL_TTL;
+        CacheSpec<Object> spec = CacheSpec.of(springFormat)
                 .agreement(level == Level.SOON_EQUAL ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER)
                 .expiry(expiry)
-                .absence(!isSingle || plain.isAllowNullValues() ? absence : Duration.ZERO);
+                .absence(!isSingle || springFormat.isAllowNullValues() ? nullTtl : Duration.ZERO);
         Map<String, Near> nearCaches = Binder.get(environment)
                 .bind(
                         "lockstep.near-cache",
                         Bindable.mapOf(String.class, Near.class),
-                        new ForeignVariables(BindHandler.DEFAULT))
+                        new ForeignVariableBindHandler(BindHandler.DEFAULT))
                 .orElse(Map.of());
-        String match = new CacheNames(nearCaches.keySet()).matchAll(group.pattern, !isAutoConfigured);
+        String match = new CacheNames(nearCaches.keySet()).matchPattern(group.pattern, !isAutoConfigured);
         Near near = match == null ? null : nearCaches.get(match);
-        return near == null || level == Level.PREPARE ? spec : near.in(spec, level);
+        return near == null || level == Level.PREPARE ? spec : near.applyTo(spec, level);
     }
 }

@@ -9,11 +9,11 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.dao.DataAccessResourceFailureException;
 
 /**
- * A call of a method whose results are cached. Spring asks a cache for a value, calls the method, and puts what it has returned; but
- * it does not tell the cache which calls belong together, nor whether a value that is put was loaded or changed. This class records
+ * The thread-local context of one call of a method with cache annotations. Spring looks up a value, calls the method, and puts the result;
+ * but it does not tell the cache which operations belong together, nor whether a put stores a loaded or a changed value. This class records
  * that.
  *
- * <p>Belongs to the thread that calls, and to the one on which an asynchronous result comes.
+ * <p>Used by the calling thread, and by the one that completes an asynchronous result.
  */
 final class CachedCall {
 
@@ -21,42 +21,42 @@ final class CachedCall {
 
     private final @Nullable CachedCall outer;
     private final Thread thread = Thread.currentThread();
-    private final boolean onlyReads;
-    private final boolean apart;
+    private final boolean readOnly;
+    private final boolean requiresNew;
     private final List<PendingLoad> loads = new ArrayList<>(1);
-    private final List<Runnable> lastSteps = new ArrayList<>(0);
+    private final List<Runnable> endActions = new ArrayList<>(0);
     private @Nullable Object failedEviction;
     private boolean failing;
-    private boolean running;
+    private boolean inMethodBody;
     private boolean hasRun;
     private boolean committed;
     private boolean rolledBack;
-    private volatile boolean elsewhere;
+    private volatile boolean async;
     private boolean expectsPut;
-    private int users = 1;
+    private int referenceCount = 1;
 
-    private CachedCall(@Nullable CachedCall outer, boolean onlyReads, boolean apart) {
+    private CachedCall(@Nullable CachedCall outer, boolean readOnly, boolean requiresNew) {
         this.outer = outer;
-        this.onlyReads = onlyReads;
-        this.apart = apart;
+        this.readOnly = readOnly;
+        this.requiresNew = requiresNew;
     }
 
     /**
      * Begins the call of an annotated method.
      *
-     * @param onlyReads whether what is put is what was loaded
-     * @param apart whether the method has a transaction of its own within the current one
+     * @param readOnly whether a put stores a loaded value, as opposed to a {@code @CachePut}
+     * @param requiresNew whether the method suspends the current transaction for one of its own
      */
-    static CachedCall begin(boolean onlyReads, boolean apart) {
-        CachedCall call = new CachedCall(CURRENT.get(), onlyReads, apart);
+    static CachedCall begin(boolean readOnly, boolean requiresNew) {
+        CachedCall call = new CachedCall(CURRENT.get(), readOnly, requiresNew);
         CURRENT.set(call);
         return call;
     }
 
     /** Begins a call in which the cache itself runs the loader. */
     static CachedCall beginLoading() {
-        CachedCall around = current();
-        return begin(true, around != null && around.apart);
+        CachedCall enclosing = current();
+        return begin(true, enclosing != null && enclosing.requiresNew);
     }
 
     /** Ends the call on the calling thread. */
@@ -66,20 +66,20 @@ final class CachedCall {
             CURRENT.remove();
         }
         release();
-        lastSteps.forEach(Runnable::run);
+        endActions.forEach(Runnable::run);
     }
 
-    /** Has something done when the call ends on the calling thread. It must not throw. */
-    void atEnd(Runnable step) {
-        lastSteps.add(step);
+    /** Registers an action for the end of the call, on the calling thread. It must not throw. */
+    void runAtEnd(Runnable action) {
+        endActions.add(action);
     }
 
-    void evictionFailed(Object eviction) {
+    void onEvictionFailed(Object eviction) {
         failedEviction = eviction;
     }
 
     /** Records that the current call ends with an exception. Spring evicts nothing after that. */
-    static void fails() {
+    static void markFailing() {
         CachedCall call = CURRENT.get();
         if (call != null) {
             call.failing = true;
@@ -101,32 +101,32 @@ final class CachedCall {
     }
 
     /** Records that the method runs outside of its caller's transaction, so that each statement commits. */
-    void commitsByItself() {
+    void markAutocommitted() {
         committed = true;
     }
 
-    /** The call for which caches are asked now; null if the application uses a cache directly. */
+    /** The call on whose behalf Spring is accessing caches now; null if the application uses a cache directly. */
     static @Nullable CachedCall current() {
         CachedCall call = CURRENT.get();
-        return call == null || call.running ? null : call;
+        return call == null || call.inMethodBody ? null : call;
     }
 
     /** The code of the application that loads or changes a value. */
-    interface Code<T extends @Nullable Object, E extends Throwable> {
+    interface MethodBody<T extends @Nullable Object, E extends Throwable> {
         T run() throws E;
     }
 
-    /** Runs the method's own code, and again for as long as a load of the current call needs another answer. */
-    static <T extends @Nullable Object, E extends Throwable> T run(Code<T, E> code) throws E {
+    /** Runs the method's body, and repeats it while a load requires that, for example because a replica answered. */
+    static <T extends @Nullable Object, E extends Throwable> T runWithRetries(MethodBody<T, E> body) throws E {
         CachedCall call = CURRENT.get();
         if (call == null) {
-            return code.run();
+            return body.run();
         }
         while (true) {
             T result;
-            call.running = true;
+            call.inMethodBody = true;
             try {
-                result = code.run();
+                result = body.run();
             } catch (DataAccessResourceFailureException e) {
                 throw e; // no connection could be had, for example by an inner load that has searched already
             } catch (Throwable e) {
@@ -135,7 +135,7 @@ final class CachedCall {
                 }
                 throw e;
             } finally {
-                call.running = false;
+                call.inMethodBody = false;
                 call.hasRun = true;
             }
             if (!call.needsAnotherRun(false)) {
@@ -160,12 +160,12 @@ final class CachedCall {
         return List.copyOf(loads);
     }
 
-    boolean onlyReads() {
-        return onlyReads;
+    boolean isReadOnly() {
+        return readOnly;
     }
 
-    boolean isApart() {
-        return apart;
+    boolean requiresNewTransaction() {
+        return requiresNew;
     }
 
     /** Whether this thread is loading this key already, and would wait for itself. */
@@ -178,7 +178,7 @@ final class CachedCall {
         return false;
     }
 
-    /** Whether this thread is loading any value whose connections have to be seen. */
+    /** Whether this thread has any load whose connections must be tracked. */
     static boolean isLoading() {
         for (CachedCall call = CURRENT.get(); call != null; call = call.outer) {
             synchronized (call) {
@@ -191,22 +191,22 @@ final class CachedCall {
     }
 
     /** Visits every load of this thread. */
-    static void eachLoad(Consumer<PendingLoad> news) {
+    static void forEachLoad(Consumer<PendingLoad> action) {
         for (CachedCall call = CURRENT.get();
                 call != null && call.thread == Thread.currentThread();
                 call = call.outer) {
-            call.loads().forEach(news);
+            call.loads().forEach(action);
         }
-        ManualLoad.forEach(news);
+        ManualLoad.forEach(action);
     }
 
     /** Records that a transaction of this thread is about to end. */
-    static void transactionEnds(boolean commits) {
+    static void onTransactionEnding(boolean commits) {
         for (CachedCall call = CURRENT.get(); call != null; call = call.outer) {
             call.committed |= commits;
             call.rolledBack |= !commits;
         }
-        eachLoad(commits ? PendingLoad::sawCommit : PendingLoad::sawRollback);
+        forEachLoad(commits ? PendingLoad::onCommit : PendingLoad::onRollback);
     }
 
     /** Whether transactions have ended within the current call, and none of them by a commit. */
@@ -221,20 +221,20 @@ final class CachedCall {
 
     /** Records a miss in Spring's own cache, so that an asynchronous result counts as loaded, not as changed. */
     synchronized void expectPut() {
-        expectsPut = onlyReads;
+        expectsPut = readOnly;
     }
 
-    /** The load of this key, which ends now; null if there is none. */
+    /** Removes and returns the load of this key; null if there is none. */
     @Nullable
-    PendingLoad take(DatabaseCache cache, ResolvedKey key) {
+    PendingLoad takeLoad(DatabaseCache cache, ResolvedKey key) {
         return find(cache, key, true);
     }
 
-    private synchronized @Nullable PendingLoad find(DatabaseCache cache, ResolvedKey key, boolean take) {
+    private synchronized @Nullable PendingLoad find(DatabaseCache cache, ResolvedKey key, boolean remove) {
         for (Iterator<PendingLoad> all = loads.iterator(); all.hasNext(); ) {
             PendingLoad load = all.next();
             if (load.isFor(cache, key)) {
-                if (take) {
+                if (remove) {
                     all.remove();
                 }
                 return load;
@@ -244,33 +244,33 @@ final class CachedCall {
     }
 
     /** Whether the value comes from another thread than the one that has called, or may do so. */
-    boolean isElsewhere() {
-        return elsewhere;
+    boolean isAsync() {
+        return async;
     }
 
     /** Wraps an asynchronous result, so that the code that later puts it into a cache runs within this call. */
-    static @Nullable Object following(@Nullable Object result) {
+    static @Nullable Object propagateToAsyncResult(@Nullable Object result) {
         CachedCall call = CURRENT.get();
         if (call == null || !(result instanceof CompletableFuture<?> future) || !call.retain()) {
             return result;
         }
-        call.elsewhere = true;
-        CompletableFuture<Object> followed = new CompletableFuture<>();
+        call.async = true;
+        CompletableFuture<Object> wrapped = new CompletableFuture<>();
         future.whenComplete((value, failure) -> {
-            CachedCall before = CURRENT.get();
+            CachedCall previous = CURRENT.get();
             CURRENT.set(call);
             try {
                 if (failure == null) {
-                    followed.complete(value);
+                    wrapped.complete(value);
                 } else {
-                    followed.completeExceptionally(failure);
+                    wrapped.completeExceptionally(failure);
                 }
             } finally {
-                CURRENT.set(before);
+                CURRENT.set(previous);
                 call.release();
             }
         });
-        return followed;
+        return wrapped;
     }
 
     /** False if nothing is being loaded. */
@@ -278,20 +278,20 @@ final class CachedCall {
         if (loads.isEmpty() && !expectsPut) {
             return false;
         }
-        users++;
+        referenceCount++;
         return true;
     }
 
-    /** When the last thread leaves the call, gives up the loads that were not kept. */
+    /** When the last thread leaves the call, abandons the loads that stored no value. */
     private void release() {
-        List<PendingLoad> left = List.of();
+        List<PendingLoad> unfinished = List.of();
         synchronized (this) {
-            users--;
-            if (users == 0) {
-                left = List.copyOf(loads);
+            referenceCount--;
+            if (referenceCount == 0) {
+                unfinished = List.copyOf(loads);
                 loads.clear();
             }
         }
-        left.forEach(PendingLoad::giveUp);
+        unfinished.forEach(PendingLoad::abandon);
     }
 }

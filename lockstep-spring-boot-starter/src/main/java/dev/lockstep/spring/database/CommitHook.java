@@ -19,10 +19,10 @@ final class CommitHook implements TransactionExecutionListener, BeanPostProcesso
 
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
-        if (bean instanceof ConfigurableTransactionManager transactions) {
+        if (bean instanceof ConfigurableTransactionManager manager) {
             // Spring Boot may have added it already, and others after it.
-            transactions.getTransactionExecutionListeners().remove(this);
-            transactions.addListener(this);
+            manager.getTransactionExecutionListeners().remove(this);
+            manager.addListener(this);
         }
         return bean;
     }
@@ -33,8 +33,8 @@ final class CommitHook implements TransactionExecutionListener, BeanPostProcesso
         if (transaction.isNested() || transaction.isRollbackOnly()) {
             return;
         }
-        CachedCall.transactionEnds(true);
-        if (TransactionChanges.find() == null) {
+        CachedCall.onTransactionEnding(true);
+        if (TransactionChanges.current() == null) {
             return;
         }
         try {
@@ -42,7 +42,7 @@ final class CommitHook implements TransactionExecutionListener, BeanPostProcesso
             if (transaction instanceof TransactionStatus status && !transaction.isReadOnly()) {
                 status.flush();
             }
-            TransactionChanges changes = TransactionChanges.find();
+            TransactionChanges changes = TransactionChanges.current();
             if (changes != null) {
                 changes.beforeCommit();
             }
@@ -56,6 +56,6 @@ final class CommitHook implements TransactionExecutionListener, BeanPostProcesso
 
     @Override
     public void beforeRollback(TransactionExecution transaction) {
-        CachedCall.transactionEnds(false);
+        CachedCall.onTransactionEnding(false);
     }
 }

@@ -13,7 +13,10 @@ import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ReflectionUtils;
 
-/** The DataSources that may hand out connections of a cache's own: the routers and wrappers around it, and the pools within it. */
+/**
+ * Tracks the DataSources that may yield connections to a cache's database: the cache's DataSource, the routers and wrappers around it, and
+ * the pools inside it.
+ */
 final class DataSourceRoutes {
 
     private final DataSource source;
@@ -35,35 +38,36 @@ final class DataSourceRoutes {
         return Delegates.find(source, DataSource.class, DataSource.class);
     }
 
-    /** Takes a DataSource that the application uses. */
-    synchronized void add(DataSource used) {
-        if (related.containsKey(used)) {
+    /** Registers a DataSource of the application if it shares a delegate with the cache's. */
+    synchronized void add(DataSource candidate) {
+        if (related.containsKey(candidate)) {
             return;
         }
-        List<DataSource> within = delegatesOf(used);
-        if (within.stream().noneMatch(one -> delegates.stream().anyMatch(own -> own == one))) {
+        List<DataSource> reachable = delegatesOf(candidate);
+        if (reachable.stream()
+                .noneMatch(dataSource -> delegates.stream().anyMatch(delegate -> delegate == dataSource))) {
             return;
         }
-        for (DataSource one : within) {
-            boolean isThirdParty =
-                    !(one instanceof AbstractRoutingDataSource) && Delegates.hasCollectionOf(one, DataSource.class);
+        for (DataSource dataSource : reachable) {
+            boolean isThirdParty = !(dataSource instanceof AbstractRoutingDataSource)
+                    && Delegates.hasCollectionOf(dataSource, DataSource.class);
             if (isThirdParty && thirdPartyRouter == null) {
-                thirdPartyRouter = one;
+                thirdPartyRouter = dataSource;
             }
-            if (isThirdParty || one instanceof AbstractRoutingDataSource) {
+            if (isThirdParty || dataSource instanceof AbstractRoutingDataSource) {
                 hasRouter = true;
             }
         }
-        if (!hasRouter && isSpringRouter(used)) {
+        if (!hasRouter && isSpringRouter(candidate)) {
             hasRouter = true;
         }
-        IdentityHashMap<DataSource, Boolean> more = new IdentityHashMap<>(related);
-        more.put(used, true);
-        related = more;
+        IdentityHashMap<DataSource, Boolean> copy = new IdentityHashMap<>(related);
+        copy.put(candidate, true);
+        related = copy;
     }
 
-    boolean contains(DataSource used) {
-        return related.containsKey(used);
+    boolean contains(DataSource candidate) {
+        return related.containsKey(candidate);
     }
 
     /** Whether the application may choose another database for a connection. */
@@ -79,7 +83,7 @@ final class DataSourceRoutes {
 
     /** The one for which Spring has bound a connection to this thread, preferably the cache's own; null if there is none. */
     @Nullable
-    DataSource bound() {
+    DataSource boundDataSource() {
         if (isBound(source)) {
             return source;
         }
@@ -99,14 +103,14 @@ final class DataSourceRoutes {
         try {
             return source.isWrapperFor(AbstractRoutingDataSource.class)
                     || (source.isWrapperFor(LazyConnectionDataSourceProxy.class)
-                            && readsElsewhere(source.unwrap(LazyConnectionDataSourceProxy.class)));
+                            && hasReadOnlyDataSource(source.unwrap(LazyConnectionDataSourceProxy.class)));
         } catch (SQLException e) {
             return true;
         }
     }
 
     /** Reads a field, since the proxy has no getter for it. */
-    private static boolean readsElsewhere(LazyConnectionDataSourceProxy proxy) {
+    private static boolean hasReadOnlyDataSource(LazyConnectionDataSourceProxy proxy) {
         Field field = ReflectionUtils.findField(LazyConnectionDataSourceProxy.class, "readOnlyDataSource");
         if (field == null) {
             return true;

@@ -19,8 +19,14 @@ import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * A cache whose values come from a database, by methods of the application. A {@code @CachePut} or an eviction counts as a change
- * in the current transaction: other callers never see it before the commit.
+ * A Spring {@link Cache} that is kept consistent with a database by a {@link ReadThrough}.
+ *
+ * <p>A miss claims the key and starts a {@link PendingLoad}. The following put stores the value only if it is committed data from the
+ * primary, and no writer has changed the key meanwhile. Any other put, such as a {@code @CachePut}, is an eviction that is tied to the
+ * current transaction, so other callers never see uncommitted values.
+ *
+ * <p>At the level never-older, keys are locked and evicted before the commit; at soon-equal, after it. At prepare, a migration step, the
+ * <em>ordinary</em> (plain) Spring cache still serves reads, and evictions go to both.
  */
 final class DatabaseCache implements Cache {
 
@@ -29,14 +35,14 @@ final class DatabaseCache implements Cache {
     final CacheGroup group;
 
     private final String name;
-    private final Supplier<KeyResolver> keys;
-    private final CacheOpener opening;
+    private final Supplier<KeyResolver> keyResolver;
+    private final CacheOpener opener;
 
     DatabaseCache(CacheGroup group, CacheDefinition definition) {
         this.group = group;
         name = definition.name();
-        keys = SingletonSupplier.of(() -> group.keysOf(definition))::obtain;
-        opening = group.opener;
+        keyResolver = SingletonSupplier.of(() -> group.resolverFor(definition))::obtain;
+        opener = group.opener;
     }
 
     @Override
@@ -46,46 +52,46 @@ final class DatabaseCache implements Cache {
 
     @Override
     public Object getNativeCache() {
-        return keys.get().view(values(), keys.get().currentNamespace());
+        return keyResolver.get().view(readThrough(), keyResolver.get().currentNamespace());
     }
 
     LockstepDatabaseProperties.Level level() {
-        return opening.level();
+        return opener.level();
     }
 
     boolean isNeverOlder() {
         return level() == LockstepDatabaseProperties.Level.NEVER_OLDER;
     }
 
-    ReadThrough<Object, Object> values() {
-        return opening.get().values();
+    ReadThrough<Object, Object> readThrough() {
+        return opener.get().readThrough();
     }
 
     ValueSource source() {
-        return opening.get().source();
+        return opener.get().source();
     }
 
     Duration expiryOf(ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
-        PlainEntries plain = keys.get().plain();
-        return value == null && !plain.isAllowNullValues()
+        SpringCacheFormat springFormat = keyResolver.get().springFormat();
+        return value == null && !springFormat.isAllowNullValues()
                 ? Duration.ZERO
-                : plain.expiryOf(key.original(), value, synchronizedLoad);
+                : springFormat.expiryOf(key.original(), value, synchronizedLoad);
     }
 
-    /** Spring's own cache, if that still answers this read. */
-    private @Nullable Cache before(ResolvedKey key) {
-        Cache ordinary = keys.get().ordinary();
-        return ordinary == null || opening.find() == null || isChangedHere(key) ? null : ordinary;
+    /** The ordinary cache if it serves this read, at the level prepare; else null. */
+    private @Nullable Cache ordinaryCacheFor(ResolvedKey key) {
+        Cache ordinary = keyResolver.get().ordinaryCache();
+        return ordinary == null || opener.getOrNull() == null || isChangedInTransaction(key) ? null : ordinary;
     }
 
     @Override
     public @Nullable ValueWrapper get(Object key) {
-        return find(keys.get().resolve(key), CachedCall.current(), false);
+        return find(keyResolver.get().resolve(key), CachedCall.current(), false);
     }
 
     /** Whether the current transaction has changed it, so that only this transaction sees what it has written. */
-    private boolean isChangedHere(ResolvedKey key) {
-        TransactionChanges changes = TransactionChanges.find();
+    private boolean isChangedInTransaction(ResolvedKey key) {
+        TransactionChanges changes = TransactionChanges.current();
         return changes != null && changes.has(this, key);
     }
 
@@ -94,11 +100,11 @@ final class DatabaseCache implements Cache {
      * @param synchronizedLoad whether the application has asked for one load at a time
      */
     private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, boolean synchronizedLoad) {
-        CacheOpener.OpenCache parts = opening.find();
-        if (parts == null || isChangedHere(key)) {
+        CacheOpener.OpenCache opened = opener.getOrNull();
+        if (opened == null || isChangedInTransaction(key)) {
             return null;
         }
-        Cache ordinary = keys.get().ordinary();
+        Cache ordinary = keyResolver.get().ordinaryCache();
         if (ordinary != null) {
             ValueWrapper found = ordinary.get(key.original());
             if (found == null && call != null) {
@@ -106,7 +112,7 @@ final class DatabaseCache implements Cache {
             }
             return found;
         }
-        if (keys.get().plain().isWriterOpaque()) {
+        if (keyResolver.get().springFormat().isWriterOpaque()) {
             if (group.shouldLog("writer")) {
                 log.warn(
                         "A call bypasses the cache {}, since its writer does more than GET a key for this caller",
@@ -114,56 +120,58 @@ final class DatabaseCache implements Cache {
             }
             return null;
         }
-        ReadThrough<Object, Object> values = keys.get().view(parts.values(), key.namespace());
-        Object whole = key.structured();
+        ReadThrough<Object, Object> readThrough = keyResolver.get().view(opened.readThrough(), key.namespace());
+        Object structuredKey = key.structured();
 
-        boolean mayLoad = call == null ? group.fillsOnPut() && !parts.source().isHeld() : call.onlyReads();
+        boolean mayLoad = call == null ? group.fillsOnPut() && !opened.source().holdsConnection() : call.isReadOnly();
         if (!mayLoad || CachedCall.isLoading(this, key)) {
-            return found(values.peek(whole));
+            return toValueWrapper(readThrough.peek(structuredKey));
         }
         ManualLoad.abandon(this, key);
         // A new transaction suspends only a transaction of the same source, together with its JPA state.
-        boolean apart = call != null && call.isApart() && parts.source().inUse() != null;
-        boolean showsNewest = apart || parts.source().showsNewest();
-        Lookup<Object> lookup =
-                showsNewest ? lookUp(values, parts.source(), whole, synchronizedLoad) : values.peek(whole);
-        if (!showsNewest && !lookup.isFound() && parts.source().isInIdleTransaction()) {
-            showsNewest = true;
-            lookup = values.lookUpWithoutWaiting(whole);
+        boolean requiresNew =
+                call != null && call.requiresNewTransaction() && opened.source().boundConnection() != null;
+        boolean readsLatest = requiresNew || opened.source().readsLatestCommitted();
+        Lookup<Object> lookup = readsLatest
+                ? lookUp(readThrough, opened.source(), structuredKey, synchronizedLoad)
+                : readThrough.peek(structuredKey);
+        if (!readsLatest && !lookup.isFound() && opened.source().isInIdleTransaction()) {
+            readsLatest = true;
+            lookup = readThrough.lookUpWithoutWaiting(structuredKey);
         }
         if (lookup.isFound()) {
-            return found(lookup);
+            return toValueWrapper(lookup);
         }
-        if (showsNewest) {
-            FirstLevelCaches.empty();
+        if (readsLatest) {
+            FirstLevelCaches.clearMyBatis();
         }
-        PendingLoad load = new PendingLoad(this, key, lookup, parts.source(), apart);
-        if (!showsNewest || (lookup.mayFill() && !load.checkTransaction())) {
-            willNotKeep();
-            load.giveUp(); // now, so that nobody waits for it
+        PendingLoad load = new PendingLoad(this, key, lookup, opened.source(), requiresNew);
+        if (!readsLatest || (lookup.mayFill() && !load.checkTransaction())) {
+            logUncacheableLoad();
+            load.abandon(); // now, so that nobody waits for it
         }
         if (call == null) {
-            if (showsNewest) {
+            if (readsLatest) {
                 ManualLoad.begin(load);
             }
         } else if (lookup.mayFill() || isNeverOlder()) {
             call.add(load);
         } else {
-            call.atEnd(lookup::close); // which measures the load
+            call.runAtEnd(lookup::close); // closing records the load's duration
         }
         return null;
     }
 
     private Lookup<Object> lookUp(
-            ReadThrough<Object, Object> values, ValueSource source, Object key, boolean synchronizedLoad) {
-        // The put of a ManualLoad may never come.
-        if (source.isHeld() || (group.fillsOnPut() && !synchronizedLoad)) {
-            return values.lookUpWithoutWaiting(key);
+            ReadThrough<Object, Object> readThrough, ValueSource source, Object key, boolean synchronizedLoad) {
+        // Do not wait for a load that may need this thread's connection, or whose manual put may never come.
+        if (source.holdsConnection() || (group.fillsOnPut() && !synchronizedLoad)) {
+            return readThrough.lookUpWithoutWaiting(key);
         }
-        return synchronizedLoad ? values.lookUp(key) : values.lookUpWithAdaptiveWait(key);
+        return synchronizedLoad ? readThrough.lookUp(key) : readThrough.lookUpWithAdaptiveWait(key);
     }
 
-    private void willNotKeep() {
+    private void logUncacheableLoad() {
         if (group.shouldLog("old snapshot")) {
             log.info(
                     "A value of the cache {} is not cached, since it may not be what is committed. It"
@@ -174,7 +182,7 @@ final class DatabaseCache implements Cache {
         }
     }
 
-    private static @Nullable ValueWrapper found(Lookup<Object> lookup) {
+    private static @Nullable ValueWrapper toValueWrapper(Lookup<Object> lookup) {
         return lookup.isFound() ? new SimpleValueWrapper(lookup.value()) : null;
     }
 
@@ -193,10 +201,10 @@ final class DatabaseCache implements Cache {
 
     @Override
     public <T> @Nullable T get(Object key, Callable<T> loader) {
-        ResolvedKey resolved = keys.get().resolve(key);
-        Cache before = before(resolved);
-        if (before != null) {
-            return before.get(key, loader);
+        ResolvedKey resolved = keyResolver.get().resolve(key);
+        Cache ordinary = ordinaryCacheFor(resolved);
+        if (ordinary != null) {
+            return ordinary.get(key, loader);
         }
         CachedCall call = CachedCall.beginLoading();
         try {
@@ -206,11 +214,11 @@ final class DatabaseCache implements Cache {
             }
             T value;
             try {
-                value = CachedCall.run(loader::call);
+                value = CachedCall.runWithRetries(loader::call);
             } catch (Exception e) {
                 throw new ValueRetrievalException(key, loader, e);
             }
-            keep(call, resolved, value, true);
+            completeLoad(call, resolved, value, true);
             return value;
         } finally {
             call.end();
@@ -230,10 +238,10 @@ final class DatabaseCache implements Cache {
 
     @Override
     public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
-        ResolvedKey resolved = keys.get().resolve(key);
-        Cache before = before(resolved);
-        if (before != null) {
-            return before.retrieve(key, loader);
+        ResolvedKey resolved = keyResolver.get().resolve(key);
+        Cache ordinary = ordinaryCacheFor(resolved);
+        if (ordinary != null) {
+            return ordinary.retrieve(key, loader);
         }
         CachedCall call = CachedCall.beginLoading();
         try {
@@ -241,16 +249,16 @@ final class DatabaseCache implements Cache {
             if (found != null) {
                 return CompletableFuture.completedFuture(unwrapped(found));
             }
-            CompletableFuture<T> loading = CachedCall.run(loader::get);
-            PendingLoad load = call.take(this, resolved);
+            CompletableFuture<T> loading = CachedCall.runWithRetries(loader::get);
+            PendingLoad load = call.takeLoad(this, resolved);
             return load == null
                     ? loading
                     : loading.whenComplete((value, failure) -> {
                         // A load that ends without the caller's context may have read another tenant's rows.
-                        if (failure == null && keys.get().stillResolvesTo(resolved)) {
-                            load.loadedElsewhere(value);
+                        if (failure == null && keyResolver.get().stillResolvesTo(resolved)) {
+                            load.completeAsync(value);
                         } else {
-                            load.giveUp();
+                            load.abandon();
                         }
                     });
         } finally {
@@ -258,19 +266,19 @@ final class DatabaseCache implements Cache {
         }
     }
 
-    /** Keeps a value that this thread has loaded after its miss. Any other put is a change, which may never be committed. */
+    /** Caches a value that this thread has loaded after its miss. Any other put evicts, since its value may never be committed. */
     @Override
     public void put(Object key, @Nullable Object value) {
         CachedCall call = CachedCall.current();
-        if (call != null && call.onlyReads()) {
-            ResolvedKey resolved = keys.get().resolve(key);
-            Cache before = before(resolved);
-            if (before != null) {
-                before.put(key, value);
+        if (call != null && call.isReadOnly()) {
+            ResolvedKey resolved = keyResolver.get().resolve(key);
+            Cache ordinary = ordinaryCacheFor(resolved);
+            if (ordinary != null) {
+                ordinary.put(key, value);
             }
-            keep(call, resolved, value, false);
-        } else if (call != null || !new ManualLoad.Put(this, keys.get()).tryFill(key, value)) {
-            change(key);
+            completeLoad(call, resolved, value, false);
+        } else if (call != null || !new ManualLoad.Put(this, keyResolver.get()).tryFill(key, value)) {
+            requestEviction(key);
         }
     }
 
@@ -290,37 +298,37 @@ final class DatabaseCache implements Cache {
         return found;
     }
 
-    private void keep(CachedCall call, ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
-        PendingLoad load = call.take(this, key);
+    private void completeLoad(CachedCall call, ResolvedKey key, @Nullable Object value, boolean synchronizedLoad) {
+        PendingLoad load = call.takeLoad(this, key);
         if (load == null) {
             return;
         }
-        if (call.isElsewhere()) {
-            load.loadedElsewhere(value);
+        if (call.isAsync()) {
+            load.completeAsync(value);
         } else {
-            load.loaded(value, synchronizedLoad);
+            load.complete(value, synchronizedLoad);
         }
     }
 
     @Override
     public void evict(Object key) {
-        change(key);
+        requestEviction(key);
     }
 
     @Override
     public void clear() {
-        change(null);
+        requestEviction(null);
     }
 
     /** @param key null if it is the whole cache */
-    private void change(@Nullable Object key) {
-        change(keys.get().eviction(key), key);
+    private void requestEviction(@Nullable Object key) {
+        requestEviction(keyResolver.get().eviction(key), key);
     }
 
-    void change(Eviction eviction, @Nullable Object key) {
-        TransactionChanges changes = TransactionChanges.findOrBegin();
+    void requestEviction(Eviction eviction, @Nullable Object key) {
+        TransactionChanges changes = TransactionChanges.currentOrRegister();
         CachedCall call = CachedCall.current();
-        if (call != null && !call.isElsewhere()) {
+        if (call != null && !call.isAsync()) {
             repeatIfTooEarlyOrLate(call, eviction, changes != null);
         }
         if (changes != null) {
@@ -329,13 +337,13 @@ final class DatabaseCache implements Cache {
                 // Within a router's transaction, neither Spring's commit nor its rollback reaches the database.
                 source().evictInExternalTransaction(this, eviction);
             } catch (DataAccessResourceFailureException e) {
-                changes.refuse(e);
+                changes.failCommit(e);
                 throw e;
             }
-        } else if (opening.find() != null) {
-            changedOnce(eviction, key, call);
+        } else if (opener.getOrNull() != null) {
+            evictUnlessAlreadyFailed(eviction, key, call);
         } else {
-            opening.later().thenRun(() -> changed(eviction)).whenComplete((done, failure) -> {
+            opener.openAsync().thenRun(() -> evictNow(eviction)).whenComplete((done, failure) -> {
                 if (failure != null) {
                     log.error(
                             "An entry of the cache {} was not removed, and may be old until it expires", name, failure);
@@ -352,10 +360,10 @@ final class DatabaseCache implements Cache {
         if (inTransaction ? level() != LockstepDatabaseProperties.Level.SOON_EQUAL : call.hasRun()) {
             return;
         }
-        call.atEnd(() -> {
+        call.runAtEnd(() -> {
             try {
-                if ((!inTransaction || call.hasCommitted()) && opening.find() != null) {
-                    changed(eviction);
+                if ((!inTransaction || call.hasCommitted()) && opener.getOrNull() != null) {
+                    evictNow(eviction);
                 }
             } catch (RuntimeException e) {
                 log.error("An entry of the cache {} was not removed, and may be old until it expires", name, e);
@@ -363,21 +371,21 @@ final class DatabaseCache implements Cache {
         });
     }
 
-    /** A failed eviction fails its method, for which {@link FailedChanges} evicts again. That must not wait for Redis a second time. */
-    private void changedOnce(Eviction eviction, @Nullable Object key, @Nullable CachedCall call) {
+    /** A failed eviction fails its method, for which {@link FailureEvictor} evicts again. That must not wait for Redis a second time. */
+    private void evictUnlessAlreadyFailed(Eviction eviction, @Nullable Object key, @Nullable CachedCall call) {
         Object id = Arrays.asList(this, key);
         if (call != null && call.failsBecauseOf(id)) {
             return;
         }
         try {
-            changed(eviction);
+            evictNow(eviction);
         } catch (RuntimeException e) {
             log.error(
                     "An entry of the cache {} was not removed, and may be old until it expires. The call fails, but what it has committed stays: {}",
                     name,
                     e.toString());
             if (call != null) {
-                call.evictionFailed(id);
+                call.onEvictionFailed(id);
             }
             if (e instanceof NoPrimaryException) { // its own text says that the call is safe to repeat
                 throw new NoPrimaryException("An entry of the cache " + name
@@ -388,25 +396,25 @@ final class DatabaseCache implements Cache {
         }
     }
 
-    private void changed(Eviction eviction) {
+    private void evictNow(Eviction eviction) {
         if (!source().evictInExternalTransaction(this, eviction)) {
             Changes changes = new Changes();
-            eviction.addTo(changes, values());
+            eviction.addTo(changes, readThrough());
             changes.committed();
         }
-        if (eviction.plain() != null) {
-            evictPlain(eviction.plain());
+        if (eviction.plainEviction() != null) {
+            evictPlain(eviction.plainEviction());
         }
     }
 
     /** Warns once that readers may have got an older value between the commit and this change. */
-    void wasToldLate() {
+    void warnOfLateEviction() {
         if (level() != LockstepDatabaseProperties.Level.SOON_EQUAL && group.shouldLog("late eviction")) {
             log.warn(
                     "The cache {} was changed outside of a transaction of its database, so it evicts only after the commit. If the"
                             + " process dies in between, the old value stays until it expires. If the rows are in another DataSource, set {}.data-source",
                     name,
-                    group.property());
+                    group.propertyPrefix());
         }
     }
 

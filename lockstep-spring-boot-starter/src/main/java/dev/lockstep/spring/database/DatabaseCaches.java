@@ -35,14 +35,17 @@ import org.springframework.core.env.Environment;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.DataAccessResourceFailureException;
 
-/** The database caches of an application. */
+/**
+ * Creates, opens and describes an application's database caches: the Spring caches that {@code lockstep.cache.NAME.database} keeps
+ * consistent with a database.
+ */
 @Order(0) // a cache's level comes first in its description
 final class DatabaseCaches
         implements DatabaseCacheFactory, EffectiveSettings, SmartInitializingSingleton, AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseCaches.class);
 
-    private static final String MIGRATION =
+    private static final String MIGRATION_ADVICE =
             " Flyway and Liquibase find that file on the class path. Or let the application create"
                     + " the tables: lockstep.database.create-tables=true";
 
@@ -52,8 +55,8 @@ final class DatabaseCaches
     private final LockstepDatabaseProperties properties;
     private final ExtendedManagers managers;
     private final Map<String, CacheGroup> groups = new LinkedHashMap<>();
-    private volatile Set<String> unnamed = Set.of();
-    private volatile Set<String> unread = Set.of();
+    private volatile Set<String> patternsWithoutAnnotation = Set.of();
+    private volatile Set<String> patternsWithoutCacheable = Set.of();
 
     DatabaseCaches(
             ConfigurableListableBeanFactory beans,
@@ -92,7 +95,7 @@ final class DatabaseCaches
         Map<String, String> caches = new LinkedHashMap<>();
         groups.forEach((pattern, group) -> {
             Named settings = group.settings;
-            String source = sources.nameOf(group);
+            String source = sources.dataSourceNameOf(group);
             caches.put(
                     pattern,
                     group.levelName()
@@ -103,7 +106,7 @@ final class DatabaseCaches
                             + (settings.rollout() ? ", rollout" : "")
                             + (group.fillsOnPut() ? ", fill-on-put" : "")
                             + (settings.strict() ? ", strict" : "")
-                            + (unread.contains(pattern) ? " (no @Cacheable names it)" : ""));
+                            + (patternsWithoutCacheable.contains(pattern) ? " (no @Cacheable names it)" : ""));
         });
         return caches;
     }
@@ -130,7 +133,8 @@ final class DatabaseCaches
             if (!group.settings.follow().isEmpty()) {
                 details.put(
                         "cache " + pattern,
-                        (unnamed.contains(pattern) ? "no annotation names it; " : "") + group.opener.following());
+                        (patternsWithoutAnnotation.contains(pattern) ? "no annotation names it; " : "")
+                                + group.opener.describeFollowStatus());
             }
         });
         return details;
@@ -154,68 +158,70 @@ final class DatabaseCaches
     }
 
     private CacheOpener.OpenCache open(CacheGroup group) {
-        KeyResolver keys = group.rootKeys();
+        KeyResolver resolver = group.rootResolver();
         try {
-            ValueSource source = sources.of(group);
-            ReadThrough<Object, Object> values = values(source, keys, spec(group));
+            ValueSource source = sources.getOrOpen(group);
+            ReadThrough<Object, Object> readThrough = createReadThrough(source, resolver, spec(group));
             if (group.opener.level() == Level.PREPARE) {
-                forget(group.pattern, values, keys);
+                clearLeftoverEntries(group.pattern, readThrough, resolver);
             }
-            return new CacheOpener.OpenCache(values, source);
+            return new CacheOpener.OpenCache(readThrough, source);
         } catch (DatabaseException e) {
             throw new IllegalStateException(
-                    group.mainSetting() + ": " + e.getMessage() + (e.isTableMissing() ? MIGRATION : ""), e);
+                    group.mainSetting() + ": " + e.getMessage() + (e.isTableMissing() ? MIGRATION_ADVICE : ""), e);
         } catch (SQLException e) {
             throw new DataAccessResourceFailureException(
                     "The database of the cache " + group.pattern + " cannot be reached: " + e.getMessage(), e);
         }
     }
 
-    private ReadThrough<Object, Object> values(ValueSource source, KeyResolver keys, CacheSpec<Object> spec)
-            throws SQLException {
+    private ReadThrough<Object, Object> createReadThrough(
+            ValueSource source, KeyResolver resolver, CacheSpec<Object> spec) throws SQLException {
         try {
-            return source.caches().cacheIn(keys.defaultNamespace(), keys.cacheName(), spec);
+            return source.caches().cacheIn(resolver.defaultNamespace(), resolver.cacheName(), spec);
         } catch (DatabaseException e) {
             if (!properties.database().createTables() || !e.isTableMissing()) {
                 throw e;
             }
             try {
                 source.createTables();
-            } catch (DataAccessResourceFailureException away) {
-                throw away;
+            } catch (DataAccessResourceFailureException unreachable) {
+                throw unreachable;
             } catch (DataAccessException refusal) {
                 throw new IllegalStateException(
                         "lockstep.database.create-tables=true, but the database refuses it ("
                                 + refusal.getMostSpecificCause().getMessage() + "). " + e.getMessage(),
                         refusal);
             }
-            return source.caches().cacheIn(keys.defaultNamespace(), keys.cacheName(), spec);
+            return source.caches().cacheIn(resolver.defaultNamespace(), resolver.cacheName(), spec);
         }
     }
 
     /**
-     * Clears the entries that never-older processes kept earlier. Other processes may not have reported changes since, so these
-     * entries must be void when never-older processes return. Does not wait, since Redis may be away.
+     * At the migration level prepare, clears the entries that never-older processes cached earlier. They may have missed evictions since,
+     * and must be gone when such processes return. Does not wait, since Redis may be unreachable.
      */
-    private static void forget(String name, ReadThrough<Object, Object> values, KeyResolver keys) {
-        Changes all = new Changes();
-        keys.evictionOfAllPrefixes().addTo(all, values);
-        CompletableFuture.runAsync(all::afterwards, CacheOpener::inBackground).whenComplete((done, failure) -> {
-            if (failure != null) {
-                log.error(
-                        "Older entries of the cache {} were not removed. Restart this process before"
-                                + " others make the cache never-older",
-                        name,
-                        failure);
-            }
-        });
+    private static void clearLeftoverEntries(
+            String name, ReadThrough<Object, Object> readThrough, KeyResolver resolver) {
+        Changes changes = new Changes();
+        resolver.evictionOfAllPrefixes().addTo(changes, readThrough);
+        CompletableFuture.runAsync(changes::afterwards, CacheOpener::runInBackground)
+                .whenComplete((done, failure) -> {
+                    if (failure != null) {
+                        log.error(
+                                "Older entries of the cache {} were not removed. Restart this process before"
+                                        + " others make the cache never-older",
+                                name,
+                                failure);
+                    }
+                });
     }
 
     /** Visits the caches whose database can be reached. Called after all of the application was made. */
     void forEach(Consumer<ReadThrough<?, ?>> visitor) {
         groups.values().stream()
                 .filter(DatabaseCaches::tryOpen)
-                .forEach(group -> visitor.accept(group.opener.get().values()));
+                .forEach(group -> visitor.accept(group.opener.get().readThrough()));
     }
 
     /** Opens all caches, after everything else was made, migrations of the database included. */
@@ -232,14 +238,14 @@ final class DatabaseCaches
         }
         Map<String, List<CacheOperation>> operations = managers.operations();
         Set<String> annotated = operations.keySet();
-        unnamed = patternsWithout(annotated);
-        unread = patternsWithout(AnnotatedNames.read(operations));
+        patternsWithoutAnnotation = patternsWithout(annotated);
+        patternsWithoutCacheable = patternsWithout(AnnotatedNames.cacheableNames(operations));
         for (CacheGroup group : groups.values()) {
-            if (unnamed.contains(group.pattern) && !group.fillsOnPut()) {
+            if (patternsWithoutAnnotation.contains(group.pattern) && !group.fillsOnPut()) {
                 log.warn(
                         "{} is set, but no annotation names that cache. The annotations have {}. Check its spelling,"
                                 + " unless your code or a lazy bean asks for it",
-                        group.property(),
+                        group.propertyPrefix(),
                         annotated);
             }
         }
@@ -247,27 +253,30 @@ final class DatabaseCaches
 
     private Set<String> patternsWithout(Collection<String> caches) {
         CacheNames names = names();
-        Set<String> rest = new HashSet<>(groups.keySet());
-        caches.forEach(cache -> rest.remove(names.match(cache, true)));
-        return rest;
+        Set<String> unmatched = new HashSet<>(groups.keySet());
+        caches.forEach(cache -> unmatched.remove(names.match(cache, true)));
+        return unmatched;
     }
 
-    /** Tells what is wrong with all of them, so that one more start is enough. */
+    /** Opens all caches, and reports their configuration errors together. */
     private void openAll() {
-        List<IllegalStateException> wrong = new ArrayList<>();
+        List<IllegalStateException> failures = new ArrayList<>();
         for (CacheGroup group : groups.values()) {
             try {
                 tryOpen(group);
             } catch (IllegalStateException e) {
-                wrong.add(e);
+                failures.add(e);
             }
         }
-        if (!wrong.isEmpty()) {
-            throw wrong.size() == 1
-                    ? wrong.get(0)
+        if (!failures.isEmpty()) {
+            throw failures.size() == 1
+                    ? failures.get(0)
                     : new IllegalStateException(
-                            wrong.stream().map(Throwable::getMessage).distinct().collect(Collectors.joining("\n")),
-                            wrong.get(0));
+                            failures.stream()
+                                    .map(Throwable::getMessage)
+                                    .distinct()
+                                    .collect(Collectors.joining("\n")),
+                            failures.get(0));
         }
     }
 

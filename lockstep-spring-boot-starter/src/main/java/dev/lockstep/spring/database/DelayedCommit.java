@@ -15,13 +15,14 @@ import org.springframework.beans.BeanWrapper;
 import org.springframework.beans.BeanWrapperImpl;
 
 /**
- * Waits for the leases of near caches once, when a transaction of dynamic-datasource commits. It wraps the pool's connection within the
- * router's, because the router skips its own callbacks for some nested transactions. Belongs to the transaction's thread.
+ * Delays the commit of a dynamic-datasource transaction until the near caches of all processes have dropped its evicted keys, so that it
+ * waits once instead of per eviction. It wraps the pool's connection inside the router's, because the router skips its own callbacks for
+ * some nested transactions. Confined to the transaction's thread.
  */
 final class DelayedCommit implements InvocationHandler {
 
-    private static final String ROUTER_CONNECTION = "com.baomidou.dynamic.datasource.tx.ConnectionProxy";
-    private static final String TARGET = "connection";
+    private static final String ROUTER_CONNECTION_CLASS = "com.baomidou.dynamic.datasource.tx.ConnectionProxy";
+    private static final String TARGET_PROPERTY = "connection";
 
     private final Connection target;
     private long delayNanos;
@@ -32,12 +33,12 @@ final class DelayedCommit implements InvocationHandler {
 
     /** Returns null if the commit of this connection cannot be intercepted. */
     static @Nullable DelayedCommit install(Connection transaction) {
-        if (!transaction.getClass().getName().equals(ROUTER_CONNECTION)) {
+        if (!transaction.getClass().getName().equals(ROUTER_CONNECTION_CLASS)) {
             return null;
         }
         BeanWrapper properties = new BeanWrapperImpl(transaction);
-        if (!properties.isWritableProperty(TARGET)
-                || !(properties.getPropertyValue(TARGET) instanceof Connection target)) {
+        if (!properties.isWritableProperty(TARGET_PROPERTY)
+                || !(properties.getPropertyValue(TARGET_PROPERTY) instanceof Connection target)) {
             return null;
         }
         if (Proxy.isProxyClass(target.getClass())
@@ -46,24 +47,24 @@ final class DelayedCommit implements InvocationHandler {
         }
         DelayedCommit commit = new DelayedCommit(target);
         properties.setPropertyValue(
-                TARGET,
+                TARGET_PROPERTY,
                 Proxy.newProxyInstance(
                         DelayedCommit.class.getClassLoader(), new Class<?>[] {Connection.class}, commit));
         return commit;
     }
 
     /** Gives all connections of a transaction the longest delay, since any of them may have the rows, and commit first. */
-    static void propagate(List<Connection> transaction) {
-        if (transaction.size() > 1) {
-            List<DelayedCommit> commits = transaction.stream()
+    static void propagate(List<Connection> connections) {
+        if (connections.size() > 1) {
+            List<DelayedCommit> commits = connections.stream()
                     .map(DelayedCommit::install)
                     .filter(Objects::nonNull)
                     .toList();
-            long longest = commits.stream()
+            long maxDelayNanos = commits.stream()
                     .mapToLong(commit -> commit.delayNanos)
                     .max()
                     .orElse(0);
-            commits.forEach(commit -> commit.delayNanos = longest);
+            commits.forEach(commit -> commit.delayNanos = maxDelayNanos);
         }
     }
 

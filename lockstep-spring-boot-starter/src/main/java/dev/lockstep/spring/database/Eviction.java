@@ -7,23 +7,24 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An eviction whose Redis keys were computed when it was requested. At the commit, the thread may serve another tenant, or none.
+ * An eviction from a database cache, whose Redis keys were computed when it was requested. At the commit, the thread may serve another
+ * tenant, or none.
  *
- * @param namespaces those of each key layout that some process may read
- * @param keys the key as {@code ReadThrough} gets it in each layout; null for all keys
- * @param plain removes the entry of Spring's own cache; null if no process reads that
+ * @param namespaces one for each Redis key layout that some process may read; several during a rollout
+ * @param keys the key in each layout; null to clear the namespaces
+ * @param plainEviction removes the entry of Spring's ordinary cache of that name; null if no process reads that
  */
 record Eviction(
         List<Namespace> namespaces,
         @Nullable List<Object> keys,
-        @Nullable Runnable plain) {
+        @Nullable Runnable plainEviction) {
 
-    void addTo(Changes changes, ReadThrough<Object, Object> values) {
+    void addTo(Changes changes, ReadThrough<Object, Object> readThrough) {
         for (Namespace namespace : namespaces) {
             if (keys == null) {
-                changes.addAll(values.in(namespace));
+                changes.addAll(readThrough.in(namespace));
             } else {
-                changes.add(values.in(namespace), keys);
+                changes.add(readThrough.in(namespace), keys);
             }
         }
     }

@@ -23,58 +23,61 @@ final class ExternalTransactions implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ExternalTransactions.class);
 
     /** PostgreSQL's state for a statement in a transaction that has failed. */
-    private static final String ABORTED = "25P02";
+    private static final String SQLSTATE_ABORTED = "25P02";
 
     /** Of MySQL and MariaDB. */
     private static final int TABLE_ACCESS_DENIED = 1142;
 
     /** Of dynamic-datasource, whose transactions have no connection until their first statement. */
-    private static final @Nullable Method TRANSACTION_ID =
+    private static final @Nullable Method GET_XID_METHOD =
             findMethod("com.baomidou.dynamic.datasource.tx.TransactionContext", "getXID");
 
     private final JdbcSource source;
-    private final RepeatedEvictions repeated = new RepeatedEvictions();
+    private final RepeatedEvictions postCommitEvictions = new RepeatedEvictions();
 
     ExternalTransactions(JdbcSource source) {
         this.source = source;
     }
 
     private static @Nullable Method findMethod(String type, String name) {
-        ClassLoader classes = ExternalTransactions.class.getClassLoader();
-        return ClassUtils.isPresent(type, classes)
-                ? ReflectionUtils.findMethod(ClassUtils.resolveClassName(type, classes), name)
+        ClassLoader classLoader = ExternalTransactions.class.getClassLoader();
+        return ClassUtils.isPresent(type, classLoader)
+                ? ReflectionUtils.findMethod(ClassUtils.resolveClassName(type, classLoader), name)
                 : null;
     }
 
     static boolean isRouterTransactionActive() {
-        return TRANSACTION_ID != null && ReflectionUtils.invokeMethod(TRANSACTION_ID, null) != null;
+        return GET_XID_METHOD != null && ReflectionUtils.invokeMethod(GET_XID_METHOD, null) != null;
     }
 
-    /** Returns whether the keys are now locked and deleted. If not, the caller evicts them, and that is repeated when it must be. */
+    /**
+     * Returns whether the keys are now locked and deleted. If not, the caller evicts them, and this class repeats that after any open
+     * transaction.
+     */
     boolean evict(DatabaseCache cache, Eviction eviction) {
-        List<Connection> transactions = current();
+        List<Connection> transactions = currentTransactions();
         boolean locked = false;
         if (cache.level() != LockstepDatabaseProperties.Level.SOON_EQUAL) {
             for (Connection transaction : transactions) {
                 locked |= lock(transaction, cache, eviction);
             }
         }
-        if (!locked || eviction.plain() != null) {
-            Eviction unprotected = locked ? new Eviction(List.of(), null, eviction.plain()) : eviction;
-            transactions.forEach(transaction -> repeated.add(transaction, cache, unprotected));
+        if (!locked || eviction.plainEviction() != null) {
+            Eviction unprotected = locked ? new Eviction(List.of(), null, eviction.plainEviction()) : eviction;
+            transactions.forEach(transaction -> postCommitEvictions.add(transaction, cache, unprotected));
         }
         return locked;
     }
 
     private boolean lock(Connection transaction, DatabaseCache cache, Eviction eviction) {
         Changes changes = new Changes();
-        eviction.addTo(changes, cache.values());
+        eviction.addTo(changes, cache.readThrough());
         try {
-            return source.lock(transaction, changes);
+            return source.lockAndEvict(transaction, changes);
         } catch (SQLException e) {
-            repeated.add(transaction, cache, eviction); // the application may commit all the same
+            postCommitEvictions.add(transaction, cache, eviction); // the application may commit all the same
             // The user of another schema may have no right on the table of locks.
-            if (ABORTED.equals(e.getSQLState())
+            if (SQLSTATE_ABORTED.equals(e.getSQLState())
                     || (e.getCause() instanceof SQLException cause
                             && cause.getErrorCode() == TABLE_ACCESS_DENIED
                             && !source.isDefaultSchema(transaction))) {
@@ -87,22 +90,22 @@ final class ExternalTransactions implements AutoCloseable {
         }
     }
 
-    private List<Connection> current() {
-        if (isRouterTransactionActive() && source.inUse() == null) {
-            enlist();
+    private List<Connection> currentTransactions() {
+        if (isRouterTransactionActive() && source.boundConnection() == null) {
+            enlistRouterConnection();
         }
         // Otherwise a connection without autocommit may be idle, or belong to a transaction that Spring has suspended.
-        return source.inAutocommit
-                        && source.inUse() == null
+        return source.defaultAutocommit
+                        && source.boundConnection() == null
                         && !TransactionSynchronizationManager.isSynchronizationActive()
-                ? source.open.all().stream()
+                ? source.openConnections.all().stream()
                         .filter(OpenConnections::isInTransaction)
                         .toList()
-                : source.open.enlisted();
+                : source.openConnections.enlisted();
     }
 
     /** Gets the transaction's connection, since its first statement may follow the eviction or be unseen. */
-    private void enlist() {
+    private void enlistRouterConnection() {
         DataSource router = source.routes.thirdPartyRouter();
         if (router == null) {
             return;
@@ -111,7 +114,7 @@ final class ExternalTransactions implements AutoCloseable {
             Connection connection = router.getConnection();
             connection.close();
             if (!connection.isClosed() && !connection.getAutoCommit()) {
-                source.open.add(connection, false, true);
+                source.openConnections.add(connection, false, true);
             }
         } catch (SQLException | RuntimeException e) {
             log.debug("The router has no connection for this thread, and so no transaction", e);
@@ -120,6 +123,6 @@ final class ExternalTransactions implements AutoCloseable {
 
     @Override
     public void close() {
-        repeated.close();
+        postCommitEvictions.close();
     }
 }

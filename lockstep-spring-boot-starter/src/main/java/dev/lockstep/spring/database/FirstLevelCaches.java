@@ -8,14 +8,14 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.util.ClassUtils;
 
 /**
- * What JPA and MyBatis keep of a database for the current transaction or request. A load may return such an object, however old,
- * and then must not be cached.
+ * Inspects the first-level caches of JPA and MyBatis for the current transaction or request. A load may return an object from there,
+ * however old, and must then not be cached in Redis.
  */
 final class FirstLevelCaches {
 
-    private static final boolean JPA = isPresent("org.springframework.orm.jpa.EntityManagerHolder");
-    private static final boolean HIBERNATE = isPresent("org.hibernate.Session");
-    private static final boolean MYBATIS = isPresent("org.mybatis.spring.SqlSessionHolder");
+    private static final boolean JPA_PRESENT = isPresent("org.springframework.orm.jpa.EntityManagerHolder");
+    private static final boolean HIBERNATE_PRESENT = isPresent("org.hibernate.Session");
+    private static final boolean MYBATIS_PRESENT = isPresent("org.mybatis.spring.SqlSessionHolder");
 
     private FirstLevelCaches() {}
 
@@ -24,19 +24,19 @@ final class FirstLevelCaches {
     }
 
     /** Whether an EntityManager that this thread has for longer than one load has a connection, and so may have read already. */
-    static boolean areConnected() {
-        return JPA && Jpa.isConnected();
+    static boolean holdsJpaConnection() {
+        return JPA_PRESENT && Jpa.isConnected();
     }
 
     /** Whether JPA has nothing that a load could get instead of what is in the database. */
-    static boolean areEmpty() {
-        return !JPA || Jpa.isEmpty();
+    static boolean isJpaContextEmpty() {
+        return !JPA_PRESENT || Jpa.isEmpty();
     }
 
     /** Clears the only cache that can be cleared unnoticed: that of MyBatis, which then queries again. */
-    static void empty() {
-        if (MYBATIS) {
-            MyBatis.empty();
+    static void clearMyBatis() {
+        if (MYBATIS_PRESENT) {
+            MyBatis.clear();
         }
     }
 
@@ -45,7 +45,8 @@ final class FirstLevelCaches {
         static boolean isConnected() {
             for (Object resource :
                     TransactionSynchronizationManager.getResourceMap().values()) {
-                if (resource instanceof EntityManagerHolder holder && (!HIBERNATE || Hibernate.isConnected(holder))) {
+                if (resource instanceof EntityManagerHolder holder
+                        && (!HIBERNATE_PRESENT || Hibernate.isConnected(holder))) {
                     return true;
                 }
             }
@@ -55,7 +56,8 @@ final class FirstLevelCaches {
         static boolean isEmpty() {
             for (Object resource :
                     TransactionSynchronizationManager.getResourceMap().values()) {
-                if (resource instanceof EntityManagerHolder holder && !(HIBERNATE && Hibernate.isEmpty(holder))) {
+                if (resource instanceof EntityManagerHolder holder
+                        && !(HIBERNATE_PRESENT && Hibernate.isEmpty(holder))) {
                     return false;
                 }
             }
@@ -65,7 +67,7 @@ final class FirstLevelCaches {
 
     private static final class Hibernate {
 
-        /** True in doubt. */
+        /** True if it cannot be determined. */
         static boolean isConnected(EntityManagerHolder holder) {
             return !(holder.getEntityManager() instanceof Session session)
                     || session.unwrap(SharedSessionContractImplementor.class)
@@ -82,7 +84,7 @@ final class FirstLevelCaches {
 
     private static final class MyBatis {
 
-        static void empty() {
+        static void clear() {
             for (Object resource :
                     TransactionSynchronizationManager.getResourceMap().values()) {
                 if (resource instanceof SqlSessionHolder holder) {

@@ -24,55 +24,61 @@ import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.jdbc.datasource.init.ResourceDatabasePopulator;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** A database, reached by the connections that Spring's transactions use. */
+/**
+ * The JDBC database behind some caches, accessed through the connections of Spring's transactions.
+ *
+ * <p>For loads, it steers connections to the primary and decides whether the result may be cached. A <em>watched</em> connection is a proxy
+ * that reports its statements to the thread's loads; an <em>enlisted</em> one was already in a transaction when the pool returned it. For
+ * writes, it locks and evicts the changed keys before the commit.
+ */
 final class JdbcSource implements ValueSource {
 
-    /** Addresses whose driver sends what only reads to a replica: of MySQL and of MariaDB. */
-    private static final Pattern ROUTED = Pattern.compile("^jdbc:[^/]*:(replication|load-?balance)");
+    /** URLs with which the MySQL or MariaDB driver sends read-only work to a replica. */
+    private static final Pattern ROUTING_DRIVER_URL = Pattern.compile("^jdbc:[^/]*:(replication|load-?balance)");
 
     final DataSourceRoutes routes;
-    final OpenConnections open = new OpenConnections();
-    final boolean inAutocommit;
+    final OpenConnections openConnections = new OpenConnections();
+    final boolean defaultAutocommit;
 
-    private final DataSource source;
-    private final CachedDatabase caches;
-    private final int isolation;
+    private final DataSource dataSource;
+    private final CachedDatabase cachedDatabase;
+    private final int defaultIsolation;
     private final boolean driverRoutes;
     private final String product;
-    private final String address;
+    private final String baseUrl;
     private final @Nullable String catalog;
-    private final boolean known;
+    private final boolean supported;
     private final boolean jta;
-    private final ExternalTransactions external = new ExternalTransactions(this);
+    private final ExternalTransactions externalTransactions = new ExternalTransactions(this);
 
     /** @param jta whether a connection may already be in a transaction when the pool hands it out */
-    JdbcSource(DataSource source, CachedDatabase caches, boolean jta) throws SQLException {
+    JdbcSource(DataSource dataSource, CachedDatabase cachedDatabase, boolean jta) throws SQLException {
         this.jta = jta;
-        this.source = source;
-        this.caches = caches;
-        known = isKnown(source);
-        routes = new DataSourceRoutes(source);
-        try (Connection any = source.getConnection()) {
-            address = addressOf(any);
-            driverRoutes = ROUTED.matcher(address).find();
-            product = any.getMetaData().getDatabaseProductName();
-            catalog = any.getCatalog();
-            isolation = any.getTransactionIsolation();
-            inAutocommit = any.getAutoCommit();
+        this.dataSource = dataSource;
+        this.cachedDatabase = cachedDatabase;
+        supported = isSupported(dataSource);
+        routes = new DataSourceRoutes(dataSource);
+        try (Connection connection = dataSource.getConnection()) {
+            baseUrl = baseUrlOf(connection);
+            driverRoutes = ROUTING_DRIVER_URL.matcher(baseUrl).find();
+            product = connection.getMetaData().getDatabaseProductName();
+            catalog = connection.getCatalog();
+            defaultIsolation = connection.getTransactionIsolation();
+            defaultAutocommit = connection.getAutoCommit();
         }
     }
 
     /** The DataSource whose connections transactions have. */
-    static DataSource plain(DataSource source) {
+    static DataSource unwrapTransactionAware(DataSource dataSource) {
         DataSource target =
-                source instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : source;
-        return target == null ? source : target;
+                dataSource instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : dataSource;
+        return target == null ? dataSource : target;
     }
 
     /** Lockstep has a migration for each kind of database that it knows. */
-    private static boolean isKnown(DataSource source) throws SQLException {
+    private static boolean isSupported(DataSource dataSource) throws SQLException {
         try {
-            CachedDatabase.migration(source);
+            CachedDatabase.migration(dataSource);
             return true;
         } catch (DatabaseException e) {
             return false;
@@ -81,70 +87,73 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public CachedDatabase caches() {
-        return caches;
+        return cachedDatabase;
     }
 
     @Override
     public void createTables() throws SQLException {
-        ResourceDatabasePopulator tables = new ResourceDatabasePopulator(
-                new ByteArrayResource(CachedDatabase.migration(source).getBytes(StandardCharsets.UTF_8)));
+        ResourceDatabasePopulator populator = new ResourceDatabasePopulator(
+                new ByteArrayResource(CachedDatabase.migration(dataSource).getBytes(StandardCharsets.UTF_8)));
         try {
-            tables.execute(source);
+            populator.execute(dataSource);
         } catch (DataAccessException e) {
-            tables.execute(source); // another process may have created one at the same time
+            populator.execute(dataSource); // another process may have created one at the same time
         }
     }
 
     @Override
-    public @Nullable Object inUse() {
-        DataSource bound = routes.bound();
+    public @Nullable Object boundConnection() {
+        DataSource bound = routes.boundDataSource();
         return bound == null ? null : TransactionSynchronizationManager.getResource(bound);
     }
 
-    private boolean isInUse() {
-        return inUse() != null;
+    private boolean hasBoundConnection() {
+        return boundConnection() != null;
     }
 
     @Override
-    public boolean showsNewest() {
-        // A driver would ask the server for it, and this is needed for each hit.
-        Integer chosen = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
-        int level = chosen == null ? isolation : chosen;
-        boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive() || !inAutocommit;
+    public boolean readsLatestCommitted() {
+        // Avoids getTransactionIsolation(), which may query the server: this runs for every hit.
+        Integer transactionIsolation = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
+        int level = transactionIsolation == null ? defaultIsolation : transactionIsolation;
+        boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive() || !defaultAutocommit;
         boolean mayHaveSnapshot = level > Connection.TRANSACTION_READ_COMMITTED
                 && inTransaction
-                && (isInUse() || FirstLevelCaches.areConnected());
-        return level != Connection.TRANSACTION_READ_UNCOMMITTED && !mayHaveSnapshot && FirstLevelCaches.areEmpty();
+                && (hasBoundConnection() || FirstLevelCaches.holdsJpaConnection());
+        return level != Connection.TRANSACTION_READ_UNCOMMITTED
+                && !mayHaveSnapshot
+                && FirstLevelCaches.isJpaContextEmpty();
     }
 
     @Override
     public boolean isInIdleTransaction() {
-        return FirstLevelCaches.areEmpty() && testBound(caches.checkConnections(true)::mayBeIdle);
+        return FirstLevelCaches.isJpaContextEmpty()
+                && testBoundConnection(cachedDatabase.checkConnections(true)::mayBeIdle);
     }
 
     @Override
     public boolean markIfIdle(PrimaryCheck check, boolean requiresDefaultSchema) {
         return TransactionSynchronizationManager.isActualTransactionActive()
-                && boundConnections() == 1
-                && testBound(connection ->
+                && boundConnectionCount() == 1
+                && testBoundConnection(connection ->
                         (!requiresDefaultSchema || isDefaultSchema(connection)) && check.markIfIdle(connection));
     }
 
-    /** Of all DataSources. A load may use each of them unseen. */
-    private static long boundConnections() {
+    /** Counts those of all DataSources, since a load may use any of them untracked. */
+    private static long boundConnectionCount() {
         return TransactionSynchronizationManager.getResourceMap().values().stream()
                 .filter(ConnectionHolder.class::isInstance)
                 .count();
     }
 
     @Override
-    public boolean mayShow(PrimaryCheck check, boolean older) {
-        return testBound(connection -> mayKeep(check, connection, older));
+    public boolean mayCacheFromBound(PrimaryCheck check, boolean predatesLookup) {
+        return testBoundConnection(connection -> mayCacheFrom(check, connection, predatesLookup));
     }
 
     /** False if Spring has bound no connection to this thread. */
-    private boolean testBound(Predicate<Connection> test) {
-        DataSource bound = routes.bound();
+    private boolean testBoundConnection(Predicate<Connection> test) {
+        DataSource bound = routes.boundDataSource();
         if (bound == null) {
             return false;
         }
@@ -157,8 +166,8 @@ final class JdbcSource implements ValueSource {
     }
 
     @Override
-    public boolean mayKeep(PrimaryCheck check, Connection connection, boolean older) {
-        return !isOtherProduct(connection) && check.mayKeep(connection, older);
+    public boolean mayCacheFrom(PrimaryCheck check, Connection connection, boolean predatesLookup) {
+        return !isOtherProduct(connection) && check.mayKeep(connection, predatesLookup);
     }
 
     /** Lockstep's queries would fail there, which may abort the application's transaction. */
@@ -167,7 +176,7 @@ final class JdbcSource implements ValueSource {
             return routes.hasRouter()
                     && !product.equals(connection.getMetaData().getDatabaseProductName());
         } catch (SQLException e) {
-            return false; // it is broken, and its user will be told
+            return false; // broken; its next use reports that
         }
     }
 
@@ -181,41 +190,43 @@ final class JdbcSource implements ValueSource {
     }
 
     /** The URL without its options. */
-    private static String addressOf(Connection connection) throws SQLException {
+    private static String baseUrlOf(Connection connection) throws SQLException {
         return String.valueOf(connection.getMetaData().getURL()).split("\\?", 2)[0];
     }
 
-    /** Takes a connection of an unrelated DataSource. A second pool for the same URL counts as unseen. */
-    Connection handOutUnrelated(Pool pool) throws Throwable {
-        Connection connection = pool.take();
-        eachLoad(load -> {
+    /** Takes a connection from an unrelated DataSource. One from a second pool for the same URL counts as unwatched. */
+    Connection acquireUnrelated(ConnectionSupplier pool) throws Throwable {
+        Connection connection = pool.get();
+        forEachLoad(load -> {
             try {
-                if (!isProxyOfSpring(connection) && address.equals(addressOf(connection))) {
-                    load.usesUnwatched();
+                if (!isProxyOfSpring(connection) && baseUrl.equals(baseUrlOf(connection))) {
+                    load.onUnwatchedConnection();
                     return;
                 }
             } catch (SQLException e) {
-                // It is broken, and its user will be told.
+                // The connection is broken; its next use reports that.
             }
-            load.usesOtherDatabase();
+            load.onOtherDatabase();
         });
         return connection;
     }
 
     @Override
     public boolean isInUnrelatedTransaction() {
-        return TransactionSynchronizationManager.isActualTransactionActive() && !isInUse() && boundConnections() > 0;
+        return TransactionSynchronizationManager.isActualTransactionActive()
+                && !hasBoundConnection()
+                && boundConnectionCount() > 0;
     }
 
     @Override
     public boolean isInStaleExternalTransaction() {
-        return known
-                && open.enlisted().stream()
-                        .anyMatch(connection -> !mayKeep(caches.checkConnections(true), connection, true));
+        return supported
+                && openConnections.enlisted().stream()
+                        .anyMatch(connection -> !mayCacheFrom(cachedDatabase.checkConnections(true), connection, true));
     }
 
-    private void eachLoad(Consumer<PendingLoad> action) {
-        CachedCall.eachLoad(load -> {
+    private void forEachLoad(Consumer<PendingLoad> action) {
+        CachedCall.forEachLoad(load -> {
             if (load.source == this) {
                 action.accept(load);
             }
@@ -223,68 +234,69 @@ final class JdbcSource implements ValueSource {
     }
 
     /** Takes a connection from a pool, and may throw what that does. */
-    interface Pool {
-        Connection take() throws Throwable;
+    interface ConnectionSupplier {
+        Connection get() throws Throwable;
     }
 
     /**
      * Takes connections until one leads to the right server. Watches it only during a load, since a pool knows its connections by their
      * class and identity. Behind a proxy it watches all, since a later load may use them.
      */
-    Connection handOut(Pool pool) throws Throwable {
-        PrimaryCheck check = check();
+    Connection acquire(ConnectionSupplier pool) throws Throwable {
+        PrimaryCheck check = currentCheck();
         boolean inRouterTransaction = ExternalTransactions.isRouterTransactionActive();
         while (true) {
-            Connection connection = pool.take();
-            // A proxy of Spring is not the pool's own anyway, and to ask a lazy one now would make it connect.
+            Connection connection = pool.get();
+            // Spring's proxy is not the pool's object anyway, and checking a lazy one now would make it connect.
             if (isProxyOfSpring(connection)) {
-                return WatchedConnection.of(connection, this, inRouterTransaction);
+                return WatchedConnection.wrap(connection, this, inRouterTransaction);
             }
             boolean enlisted =
-                    !jta && (inAutocommit || inRouterTransaction) && OpenConnections.isInTransaction(connection);
+                    !jta && (defaultAutocommit || inRouterTransaction) && OpenConnections.isInTransaction(connection);
             if (isOtherProduct(connection)) {
-                eachLoad(PendingLoad::usesOtherDatabase);
-                open.add(connection, false, enlisted);
+                forEachLoad(PendingLoad::onOtherDatabase);
+                openConnections.add(connection, false, enlisted);
                 return connection;
             }
-            if (enlisted || !mayAsk() || !check.discards(connection)) {
+            if (enlisted || !mayRunCheckQuery() || !check.discards(connection)) {
                 boolean watched = CachedCall.isLoading() || check.isBehindProxy();
-                open.add(connection, watched, enlisted);
+                openConnections.add(connection, watched, enlisted);
                 if (enlisted) {
-                    DelayedCommit.propagate(open.enlisted());
-                } else if (isInUse()) {
-                    eachLoad(load -> load.addUncheckedConnection(connection));
+                    DelayedCommit.propagate(openConnections.enlisted());
+                } else if (hasBoundConnection()) {
+                    forEachLoad(load -> load.addUncheckedConnection(connection));
                 }
-                return watched ? WatchedConnection.of(connection, this, enlisted) : connection;
+                return watched ? WatchedConnection.wrap(connection, this, enlisted) : connection;
             }
         }
     }
 
     /**
-     * Asks a watched connection that goes back to its pool, and ends it if it leads to the wrong server. So a proxy that sends reads to a
-     * replica is known before a load ends that used this connection on another thread.
+     * Checks a watched connection on its way back to the pool, and aborts it if it leads to the wrong server. This detects a proxy that
+     * sends reads to replicas before the end of a load that used this connection on another thread.
      */
-    void takeBack(Connection connection) {
-        if (!TransactionSynchronizationManager.isActualTransactionActive() && check().discards(connection)) {
-            eachLoad(load -> load.connections.wasDiscarded());
+    void onConnectionReturned(Connection connection) {
+        if (!TransactionSynchronizationManager.isActualTransactionActive()
+                && currentCheck().discards(connection)) {
+            forEachLoad(load -> load.connections.onDiscarded());
         }
     }
 
-    /** Without autocommit the question begins a transaction, and only one that is nobody else's may be ended. */
-    private boolean mayAsk() {
-        return inAutocommit || !jta || !TransactionSynchronizationManager.isActualTransactionActive();
+    /** Without autocommit the check begins a transaction and rolls it back, which must not happen inside a JTA transaction. */
+    private boolean mayRunCheckQuery() {
+        return defaultAutocommit || !jta || !TransactionSynchronizationManager.isActualTransactionActive();
     }
 
-    /** That of the innermost load that needs the primary, or else that of any load. */
-    private PrimaryCheck check() {
+    /** The check of the innermost load that needs the primary, or else that of any load. */
+    private PrimaryCheck currentCheck() {
         List<LoadConnections> loads = new ArrayList<>(1);
-        eachLoad(load -> loads.add(load.connections));
+        forEachLoad(load -> loads.add(load.connections));
         for (LoadConnections load : loads) {
-            if (load.strict) {
+            if (load.requiresPrimary) {
                 return load.check;
             }
         }
-        return loads.isEmpty() ? caches.checkConnections(hasOtherServers()) : loads.get(0).check;
+        return loads.isEmpty() ? cachedDatabase.checkConnections(hasOtherServers()) : loads.get(0).check;
     }
 
     private static boolean isProxyOfSpring(Connection connection) {
@@ -296,13 +308,13 @@ final class JdbcSource implements ValueSource {
     }
 
     @Override
-    public List<Connection> unwatched() {
-        return open.unwatched();
+    public List<Connection> unwatchedConnections() {
+        return openConnections.unwatched();
     }
 
     @Override
-    public boolean canBeAsked() {
-        return known;
+    public boolean supportsServerCheck() {
+        return supported;
     }
 
     @Override
@@ -317,20 +329,20 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public boolean beforeCommit(Changes changes) throws SQLException {
-        DataSource bound = routes.bound();
+        DataSource bound = routes.boundDataSource();
         if (bound == null) {
             return false;
         }
         Connection connection = DataSourceUtils.getConnection(bound);
         try {
-            return lock(connection, changes);
+            return lockAndEvict(connection, changes);
         } finally {
             DataSourceUtils.releaseConnection(connection, bound);
         }
     }
 
     /** Returns false if this connection has no transaction that could hold the locks of the changes. */
-    boolean lock(Connection connection, Changes changes) throws SQLException {
+    boolean lockAndEvict(Connection connection, Changes changes) throws SQLException {
         if (connection.getAutoCommit() || connection.isReadOnly() || isRoutedElsewhere(connection)) {
             return false;
         }
@@ -339,16 +351,16 @@ final class JdbcSource implements ValueSource {
             changes.beforeCommit(connection);
         } else {
             commit.delayBy(changes.prepareCommit(connection));
-            DelayedCommit.propagate(open.enlisted());
+            DelayedCommit.propagate(openConnections.enlisted());
         }
         return true;
     }
 
     private boolean isRoutedElsewhere(Connection connection) {
-        if (!routes.hasRouter() || !known) {
+        if (!routes.hasRouter() || !supported) {
             return false;
         }
-        PrimaryCheck check = caches.checkConnections(true);
+        PrimaryCheck check = cachedDatabase.checkConnections(true);
         return isOtherProduct(connection)
                 || (!check.isKnownAtPrimary(connection)
                         && !check.mayKeep(connection, false)
@@ -357,12 +369,12 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public boolean evictInExternalTransaction(DatabaseCache cache, Eviction eviction) {
-        return external.evict(cache, eviction);
+        return externalTransactions.evict(cache, eviction);
     }
 
     @Override
     public void close() {
-        external.close();
-        caches.close();
+        externalTransactions.close();
+        cachedDatabase.close();
     }
 }

@@ -26,10 +26,15 @@ import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.data.redis.serializer.RedisSerializationContext.SerializationPair;
 
 /**
- * Maps each call of a database cache to a {@link Namespace}, by the prefix and the key serializer of Spring's configuration.
+ * Maps the keys of a Spring cache to those of the {@link ReadThrough} that keeps it consistent with a database.
  *
- * <p>Nothing tells a fixed prefix from a computed one, and processes may compute different ones at their start. So the Redis keys depend
- * only on the call: each prefix has those that a cache with this fixed prefix would have.
+ * <p>Each key prefix, which may depend on the tenant, becomes a {@link Namespace}. Clearing one of its <em>parents</em> clears it too,
+ * which emulates Spring's clearing by pattern. Its <em>variant</em> keeps values apart that share a Redis key here but would not in Spring.
+ * The <em>layout</em> is shared ({@code prices:17}) or separate ({@code prices:~v2:17}). During a migration, evictions cover both layouts
+ * and the plain entries of Spring's ordinary cache.
+ *
+ * <p>A fixed prefix cannot be told from a computed one, and processes may compute different ones at startup. So the Redis keys depend only
+ * on the call: each prefix has those that a cache with this fixed prefix would have.
  */
 final class KeyResolver {
 
@@ -41,59 +46,60 @@ final class KeyResolver {
     private static final Pattern TRAILING_ZERO = Pattern.compile("\\.\\d*0(?!\\d)");
 
     /** What the first resolver of a group computes at the start. The group's ReadThrough is opened with it. */
-    private record Root(
+    private record StartupState(
             SerializationPair<Object> format, String prefix, String sharedNamespace, String separateNamespace) {}
 
     private final CacheGroup group;
-    private final PlainEntries plain;
-    private final @Nullable Cache ordinary;
+    private final SpringCacheFormat springFormat;
+    private final @Nullable Cache ordinaryCache;
     private final DeferredEvictions plainEvictions;
-    private final String stem;
+    private final String patternStem;
 
     /** Tells apart equal keys that Spring would store on different servers. */
     private final String serverVariant;
 
     private final KeyLayout layout;
     private final List<KeyLayout> evictedLayouts;
-    private final boolean isSwitching;
+    private final boolean isMigrating;
     private final boolean evictsPlain;
-    private final boolean hasRootFormat;
-    private final boolean follows;
+    private final boolean hasStartupFormat;
+    private final boolean followsLog;
     private final boolean followsColumn;
-    private final Root root;
+    private final StartupState startup;
     private final String defaultNamespace;
 
-    /** The parent through which all other prefixes than that of the start are cleared. */
-    private final String allPrefixes;
+    /** The parent through which all prefixes other than the startup prefix are cleared. */
+    private final String allPrefixesNamespace;
 
-    /** @param first the group's first resolver; null if this is that one */
-    KeyResolver(CacheGroup group, CacheDefinition definition, String serverVariant, @Nullable KeyResolver first) {
+    /** @param rootResolver the group's first resolver; null if this is that one */
+    KeyResolver(
+            CacheGroup group, CacheDefinition definition, String serverVariant, @Nullable KeyResolver rootResolver) {
         this.group = group;
         Named settings = group.settings;
-        boolean prepares = settings.database() == Level.PREPARE;
+        boolean isPrepareLevel = settings.database() == Level.PREPARE;
         this.serverVariant = serverVariant;
-        stem = CacheNames.withoutOptions(CacheNames.stem(group.pattern));
-        plain = new PlainEntries(definition);
-        plainEvictions = prepares ? definition.ordinary().get() : definition.evictor();
-        Cache springs =
+        patternStem = CacheNames.withoutOptions(CacheNames.stem(group.pattern));
+        springFormat = new SpringCacheFormat(definition);
+        plainEvictions = isPrepareLevel ? definition.ordinaryCache().get() : definition.evictor();
+        Cache decorated =
                 definition.isTransactionAware() ? new TransactionAwareCacheDecorator(plainEvictions) : plainEvictions;
-        ordinary = prepares ? springs : null;
+        ordinaryCache = isPrepareLevel ? decorated : null;
         layout = settings.keyLayout();
-        isSwitching = ordinary != null || settings.rollout();
+        isMigrating = ordinaryCache != null || settings.rollout();
         // Applications also read Spring's keys by template, and rely on evictions to remove them.
-        evictsPlain = isSwitching || !definition.isAutoConfigured();
-        evictedLayouts = isSwitching || settings.layoutRollout() ? List.of(KeyLayout.values()) : List.of(layout);
-        follows = ordinary == null && !settings.follow().isEmpty();
-        followsColumn = follows && String.join(",", settings.follow()).matches("(?s).*\\(\\s*[^*\\s].*");
-        root = first == null ? createRoot() : first.root;
-        hasRootFormat = root.format() == definition.configuration().getValueSerializationPair();
+        evictsPlain = isMigrating || !definition.isAutoConfigured();
+        evictedLayouts = isMigrating || settings.layoutRollout() ? List.of(KeyLayout.values()) : List.of(layout);
+        followsLog = ordinaryCache == null && !settings.follow().isEmpty();
+        followsColumn = followsLog && String.join(",", settings.follow()).matches("(?s).*\\(\\s*[^*\\s].*");
+        startup = rootResolver == null ? createStartupState() : rootResolver.startup;
+        hasStartupFormat = startup.format() == definition.configuration().getValueSerializationPair();
         defaultNamespace = startupNamespace(layout);
-        allPrefixes = group.rootName() + ":~all";
+        allPrefixesNamespace = group.rootName() + ":~all";
     }
 
-    private Root createRoot() {
-        String prefix = orElse(plain::prefix, group.rootName() + "::");
-        String shared = nameOf(prefix, KeyLayout.SHARED);
+    private StartupState createStartupState() {
+        String prefix = orElse(springFormat::prefix, group.rootName() + "::");
+        String shared = namespaceNameOf(prefix, KeyLayout.SHARED);
         if (group.settings.rollout() && layout == KeyLayout.SHARED && prefix.equals(shared + ":")) {
             log.warn(
                     "With the prefix {}, the database cache {} has the same Redis keys as Spring's own cache. Pods on prepare replace"
@@ -101,13 +107,13 @@ final class KeyResolver {
                             + " {}.key-layout=separate once all pods run this release with prepare or rollout=true",
                     prefix,
                     group.pattern,
-                    group.property());
+                    group.propertyPrefix());
         }
-        return new Root(
-                plain.getCacheConfiguration().getValueSerializationPair(),
+        return new StartupState(
+                springFormat.getCacheConfiguration().getValueSerializationPair(),
                 prefix,
                 shared,
-                orElse(() -> nameOf(prefix, KeyLayout.SEPARATE), shared + SEPARATE_SUFFIX));
+                orElse(() -> namespaceNameOf(prefix, KeyLayout.SEPARATE), shared + SEPARATE_SUFFIX));
     }
 
     /** The application's functions may throw on a thread without a tenant. */
@@ -119,27 +125,27 @@ final class KeyResolver {
         }
     }
 
-    PlainEntries plain() {
-        return plain;
+    SpringCacheFormat springFormat() {
+        return springFormat;
     }
 
     /** Spring's own cache, if it still answers reads. */
     @Nullable
-    Cache ordinary() {
-        return ordinary;
+    Cache ordinaryCache() {
+        return ordinaryCache;
     }
 
     /** The cache's name in meters and messages. */
     String cacheName() {
-        return root.sharedNamespace();
+        return startup.sharedNamespace();
     }
 
     /** A view of the group's cache that reads and writes values in this cache's format. */
-    ReadThrough<Object, Object> view(ReadThrough<Object, Object> values, Namespace namespace) {
-        return hasRootFormat ? values.in(namespace) : values.in(namespace, plain);
+    ReadThrough<Object, Object> view(ReadThrough<Object, Object> readThrough, Namespace namespace) {
+        return hasStartupFormat ? readThrough.in(namespace) : readThrough.in(namespace, springFormat);
     }
 
-    /** The only namespace in which a follower deletes keys. */
+    /** The namespace of the startup prefix, and the only one whose keys are invalidated from the database's change log. */
     String defaultNamespace() {
         return defaultNamespace;
     }
@@ -147,18 +153,18 @@ final class KeyResolver {
     /** What Spring's keys begin with; null if that is nothing, needs a tenant, or if this cache has the same keys. */
     @Nullable
     String distinctSpringPrefix() {
-        String prefix = orElse(plain::prefix, "");
+        String prefix = orElse(springFormat::prefix, "");
         return prefix.isEmpty() || prefix.equals(defaultNamespace + ":") ? null : prefix;
     }
 
-    private String startupNamespace(KeyLayout in) {
-        return in == KeyLayout.SHARED ? root.sharedNamespace() : root.separateNamespace();
+    private String startupNamespace(KeyLayout keyLayout) {
+        return keyLayout == KeyLayout.SHARED ? startup.sharedNamespace() : startup.separateNamespace();
     }
 
     /** Leaves Spring's own entries alone. */
     Eviction evictionOfAllPrefixes() {
-        List<Namespace> namespaces = new ArrayList<>(List.of(Namespace.of(allPrefixes)));
-        evictedLayouts.forEach(one -> namespaces.add(Namespace.of(startupNamespace(one))));
+        List<Namespace> namespaces = new ArrayList<>(List.of(Namespace.of(allPrefixesNamespace)));
+        evictedLayouts.forEach(keyLayout -> namespaces.add(Namespace.of(startupNamespace(keyLayout))));
         return new Eviction(namespaces, null, null);
     }
 
@@ -172,13 +178,13 @@ final class KeyResolver {
     }
 
     ResolvedKey resolve(Object key) {
-        String prefix = plain.prefix();
+        String prefix = springFormat.prefix();
         String text = textOf(prefix, key, layout);
-        String name = nameOf(prefix, layout);
+        String name = namespaceNameOf(prefix, layout);
         List<String> parents = parentsOf(prefix);
         if (!name.equals(defaultNamespace)) {
-            // Under the default namespace, a value also goes at once when a follower empties the cache.
-            parents.add(follows ? defaultNamespace : allPrefixes);
+            // With the default namespace as parent, a clear from the change log invalidates this value too.
+            parents.add(followsLog ? defaultNamespace : allPrefixesNamespace);
         }
         boolean converted =
                 followsColumn && !text.equals(key instanceof Enum<?> constant ? constant.name() : key.toString());
@@ -186,13 +192,13 @@ final class KeyResolver {
             log.info(
                     "The cache {} has keys with a computed prefix or a converter, which the database's log does not name. Their values"
                             + " live at most lockstep.follow.bound",
-                    plain.getName());
+                    springFormat.getName());
         }
         return new ResolvedKey(
                 new Namespace(name, serverVariant + variantOf(prefix, key, text), parents, !converted), key, text);
     }
 
-    /** As {@link #resolve} would tell, but false on a thread that cannot compute the key. */
+    /** Whether the key resolves to the same entry on this thread; false if it cannot be resolved here. */
     boolean stillResolvesTo(ResolvedKey key) {
         try {
             return resolve(key.original()).isSameEntry(key);
@@ -203,28 +209,28 @@ final class KeyResolver {
 
     /** @param key null for all entries under the caller's prefix */
     Eviction eviction(@Nullable Object key) {
-        String prefix = plain.prefix();
+        String prefix = springFormat.prefix();
         List<Namespace> namespaces = new ArrayList<>();
-        evictedLayouts.forEach(one -> namespaces.add(Namespace.of(nameOf(prefix, one))));
+        evictedLayouts.forEach(keyLayout -> namespaces.add(Namespace.of(namespaceNameOf(prefix, keyLayout))));
         if (key == null && matchesOtherPrefixes(prefix)) {
             namespaces.addAll(evictionOfAllPrefixes().namespaces());
         }
-        boolean isPattern = key != null && plain.mayBePattern(key);
+        boolean isPattern = key != null && springFormat.mayBePattern(key);
         return new Eviction(
                 namespaces,
-                key == null || isPattern || StructuredKey.hasManyTexts(key)
+                key == null || isPattern || StructuredKey.hasUnstableText(key)
                         ? null
                         : evictedLayouts.stream()
-                                .map(one -> StructuredKey.of(key, textOf(prefix, key, one)))
+                                .map(keyLayout -> StructuredKey.of(key, textOf(prefix, key, keyLayout)))
                                 .toList(),
                 evictsPlain ? plainEviction(prefix, isPattern ? null : key) : null);
     }
 
-    /** For keys whose entries of Spring the application deletes itself; null for all under the prefix. */
+    /** The eviction for keys whose plain entries the application deletes itself; null keys mean all under the prefix. */
     Eviction evictionOfDeleted(String prefix, @Nullable List<Object> keys) {
         return new Eviction(
                 evictedLayouts.stream()
-                        .map(one -> Namespace.of(nameOf(prefix, one)))
+                        .map(keyLayout -> Namespace.of(namespaceNameOf(prefix, keyLayout)))
                         .toList(),
                 keys,
                 null);
@@ -232,8 +238,8 @@ final class KeyResolver {
 
     private Runnable plainEviction(String prefix, @Nullable Object key) {
         // At the commit, the application's writer may no longer know the tenant.
-        Runnable eviction = (plain.writerRewrites(prefix) ? plain : plainEvictions).prepareEviction(key);
-        return isSwitching ? eviction : new BoundedEviction(eviction);
+        Runnable eviction = (springFormat.writerRewrites(prefix) ? springFormat : plainEvictions).prepareEviction(key);
+        return isMigrating ? eviction : new BoundedEviction(eviction);
     }
 
     /** Does not keep a writer waiting for a failover. The ordinary cache repeats the eviction when Redis is back. */
@@ -248,30 +254,30 @@ final class KeyResolver {
     }
 
     /** The separate layout also takes the key serializer's spelling, so that keys which it folds to one case evict each other. */
-    private String textOf(String prefix, Object key, KeyLayout in) {
-        String text = plain.textOf(key);
-        if (in == KeyLayout.SHARED) {
+    private String textOf(String prefix, Object key, KeyLayout keyLayout) {
+        String text = springFormat.textOf(key);
+        if (keyLayout == KeyLayout.SHARED) {
             return text;
         }
-        String serialized = new String(plain.redisKeyOf(prefix + text), StandardCharsets.UTF_8);
+        String serialized = new String(springFormat.redisKeyOf(prefix + text), StandardCharsets.UTF_8);
         String tail = serialized.substring(Math.max(0, serialized.length() - text.length()));
         return tail.equalsIgnoreCase(text) ? tail : text;
     }
 
-    /** Whether the pattern by which Spring clears this prefix has another wildcard, or covers the prefix of the start. */
+    /** Whether the pattern by which Spring clears this prefix has another wildcard, or covers the startup prefix. */
     private boolean matchesOtherPrefixes(String prefix) {
-        String pattern = new String(plain.redisKeyOf(prefix + "*"), StandardCharsets.ISO_8859_1);
+        String pattern = new String(springFormat.redisKeyOf(prefix + "*"), StandardCharsets.ISO_8859_1);
         return PinnedKeyCache.hasWildcardPrefix(pattern)
-                || (root.prefix().startsWith(prefix) && !root.prefix().equals(prefix));
+                || (startup.prefix().startsWith(prefix) && !startup.prefix().equals(prefix));
     }
 
-    private String nameOf(String prefix, KeyLayout in) {
-        String stem = stemOf(prefix);
-        String name = stem.isBlank() ? plain.getName() : stem;
-        return in == KeyLayout.SHARED ? name : name + SEPARATE_SUFFIX + serialized(prefix + "*");
+    private String namespaceNameOf(String prefix, KeyLayout keyLayout) {
+        String stem = stripTrailingColons(prefix);
+        String name = stem.isBlank() ? springFormat.getName() : stem;
+        return keyLayout == KeyLayout.SHARED ? name : name + SEPARATE_SUFFIX + serializerSuffix(prefix + "*");
     }
 
-    private static String stemOf(String prefix) {
+    private static String stripTrailingColons(String prefix) {
         int end = prefix.length();
         while (end > 0 && prefix.charAt(end - 1) == ':') {
             end--;
@@ -281,21 +287,21 @@ final class KeyResolver {
 
     /** The part of a prefix that its namespace's name lacks. */
     private static String separatorOf(String prefix) {
-        String stem = stemOf(prefix);
+        String stem = stripTrailingColons(prefix);
         return stem.isBlank() ? "^" + prefix : prefix.substring(stem.length());
     }
 
     /** Tells apart what Spring stores under different keys, and a database cache under one. */
     private String variantOf(String prefix, Object key, String text) {
-        String variant = serialized(prefix + text);
+        String variant = serializerSuffix(prefix + text);
         if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.shouldLog("key serializer")) {
             log.info(
                     "The cache {} has its own key serializer or writer. If that adds a tenant, tenants replace each other's entries, and get"
                             + " fewer hits. Then move the cache to {}.key-layout=separate, by a rollout with layout-rollout=true",
-                    plain.getName(),
-                    group.property());
+                    springFormat.getName(),
+                    group.propertyPrefix());
         }
-        if (!prefix.equals(root.prefix()) && !separatorOf(prefix).equals(separatorOf(root.prefix()))) {
+        if (!prefix.equals(startup.prefix()) && !separatorOf(prefix).equals(separatorOf(startup.prefix()))) {
             variant += " " + prefix;
         }
         // ReadThrough takes the decimals 1.5 and 1.50 for one key.
@@ -306,32 +312,32 @@ final class KeyResolver {
                 : variant;
     }
 
-    /** What the key serializer makes of a text; empty if that is its UTF-8. */
-    private String serialized(String text) {
-        byte[] bytes = plain.redisKeyOf(text);
+    /** Encodes the key serializer's output for a text; empty if that is just its UTF-8. */
+    private String serializerSuffix(String text) {
+        byte[] bytes = springFormat.redisKeyOf(text);
         return Arrays.equals(bytes, text.getBytes(StandardCharsets.UTF_8))
                 ? ""
                 : "~" + Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);
     }
 
     /**
-     * Spring clears by a pattern, so clearing {@code prices::} also clears {@code prices::acme:}. The shorter prefixes that a caller may
-     * have are that of the start, and those that end with a delimiter after the cache's name. If the start's begins with one of
-     * these, clearing it clears all prefixes.
+     * Spring clears by pattern, so clearing {@code prices::} also clears {@code prices::acme:}. The possible shorter prefixes are the
+     * startup prefix, and those that end with a delimiter after the cache's name. If the startup prefix begins with one of these, clearing
+     * that one clears all prefixes.
      */
     private List<String> parentsOf(String prefix) {
         List<String> parents = new ArrayList<>();
-        if (root.prefix().startsWith(prefix)) {
+        if (startup.prefix().startsWith(prefix)) {
             return parents;
         }
-        if (prefix.startsWith(root.prefix())) {
-            parents.add(nameOf(root.prefix(), layout));
+        if (prefix.startsWith(startup.prefix())) {
+            parents.add(namespaceNameOf(startup.prefix(), layout));
         }
         for (int end = 1; end < prefix.length(); end++) {
             if (isDelimiter(prefix.charAt(end - 1)) && !isDelimiter(prefix.charAt(end))) {
                 String shorter = prefix.substring(0, end);
-                if (shorter.contains(stem) && !root.prefix().startsWith(shorter)) {
-                    parents.add(nameOf(shorter, layout));
+                if (shorter.contains(patternStem) && !startup.prefix().startsWith(shorter)) {
+                    parents.add(namespaceNameOf(shorter, layout));
                 }
             }
         }

@@ -11,17 +11,17 @@ import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * The connections of one load, and whether its caller may have what they answered. At the level never-older that must be the primary's
- * answer, unless the application insists on a replica. Belongs to one thread at a time.
+ * Verifies which database server answered one cache load, and decides whether to accept the result, retry or fail. The level never-older
+ * requires the primary, unless the application chooses a replica. Not thread-safe.
  */
 final class LoadConnections {
 
     final PrimaryCheck check;
     private final DatabaseCache cache;
-    private final boolean apart;
+    private final boolean requiresNew;
 
     /** Whether the caller must get the primary's answer. */
-    final boolean strict;
+    final boolean requiresPrimary;
 
     /** Whether the application chooses a server for each transaction. */
     private final boolean routed;
@@ -29,21 +29,21 @@ final class LoadConnections {
     /** The caller's own transaction cannot move to another connection. */
     private final boolean inCallersTransaction;
 
-    /** Those on which the check has begun a transaction. */
-    private final Set<Connection> begun = Collections.newSetFromMap(new IdentityHashMap<>(2));
+    /** Connections on which the check began a transaction, to make a proxy route them to the primary. */
+    private final Set<Connection> pinnedConnections = Collections.newSetFromMap(new IdentityHashMap<>(2));
 
     private boolean discarded;
-    private boolean wasUnsure;
+    private boolean retriedWhenUnsure;
 
-    /** @param apart whether the load has a transaction of its own within the caller's */
-    LoadConnections(DatabaseCache cache, ValueSource source, boolean apart) {
+    /** @param requiresNew whether the load suspends the caller's transaction for one of its own */
+    LoadConnections(DatabaseCache cache, ValueSource source, boolean requiresNew) {
         this.cache = cache;
-        this.apart = apart;
-        strict = cache.isNeverOlder();
+        this.requiresNew = requiresNew;
+        requiresPrimary = cache.isNeverOlder();
         routed = source.hasOtherServers();
-        inCallersTransaction = !apart && TransactionSynchronizationManager.isActualTransactionActive();
-        check = source.caches().checkConnections(routed || !strict);
-        if (strict) {
+        inCallersTransaction = !requiresNew && TransactionSynchronizationManager.isActualTransactionActive();
+        check = source.caches().checkConnections(routed || !requiresPrimary);
+        if (requiresPrimary) {
             check.awaitPrimary();
         }
     }
@@ -51,54 +51,54 @@ final class LoadConnections {
     /** Call this before each statement. */
     void prepare(Connection connection) {
         if (check.prepare(connection)) {
-            begun.add(connection);
+            pinnedConnections.add(connection);
         }
     }
 
     /** Gives a connection its autocommit back, if the check has turned that off. */
     void release(Connection connection) {
-        if (begun.remove(connection)) {
+        if (pinnedConnections.remove(connection)) {
             try {
                 connection.setAutoCommit(true); // which commits
             } catch (SQLException e) {
-                // It is broken, and its user will be told.
+                // The connection is broken; its next use reports that.
             }
         }
     }
 
     void releaseAll() {
-        List.copyOf(begun).forEach(this::release);
+        List.copyOf(pinnedConnections).forEach(this::release);
     }
 
-    /** Asks a connection from before the load only if it may lead elsewhere than the primary by mistake. */
-    void askIfDoubtful(Connection held) {
-        if (strict && !routed && !check.isKnownAtPrimary(held)) {
+    /** Checks a connection that predates the load, but only if it may unintentionally lead elsewhere than the primary. */
+    void checkIfUnverified(Connection held) {
+        if (requiresPrimary && !routed && !check.isKnownAtPrimary(held)) {
             check.mayKeep(held, false);
         }
     }
 
-    /** Records that a connection was ended after the load had used it, since it led to the wrong server. */
-    void wasDiscarded() {
+    /** Records that a connection was aborted after the load had used it, since it led to the wrong server. */
+    void onDiscarded() {
         discarded = true;
     }
 
     /**
-     * Whether the method has to run again, after it has ended and its connections were asked.
+     * Whether the method must run again. Call it after the method has ended and its connections were checked.
      *
-     * @param failed whether it threw, which a replica that lacks a row may cause, too
-     * @throws DataAccessResourceFailureException if its answer may be old, and no better one can be had
+     * @param failed whether it threw, which a replica that lacks a row may cause too
+     * @throws DataAccessResourceFailureException if the result may be stale, and the primary is unreachable
      */
-    boolean needAnotherRun(boolean failed) {
+    boolean needsRetry(boolean failed) {
         PrimaryCheck.Outcome outcome = check.outcome();
         boolean unsure = outcome == PrimaryCheck.Outcome.UNSURE;
-        if (!strict) {
+        if (!requiresPrimary) {
             if (!unsure && outcome != PrimaryCheck.Outcome.PRIMARY) {
-                cache.values().answeredByReplica();
+                cache.readThrough().answeredByReplica();
             }
             return false;
         }
-        if ((discarded || (unsure && !failed && !wasUnsure)) && canRunAgain()) {
-            wasUnsure |= !discarded;
+        if ((discarded || (unsure && !failed && !retriedWhenUnsure)) && canRunAgain()) {
+            retriedWhenUnsure |= !discarded;
             return true;
         }
         if ((discarded || outcome == PrimaryCheck.Outcome.NO_PRIMARY)
@@ -108,10 +108,10 @@ final class LoadConnections {
             throw new DataAccessResourceFailureException("A value of the cache " + cache.getName()
                     + " was loaded from a replica or a former primary, and may be old. Expected the primary, but no connection"
                     + " to it can be had. During a switchover, try again. Otherwise let the DataSource lead to a server that takes writes, or accept old values by "
-                    + cache.group.property() + ".replicas=true");
+                    + cache.group.propertyPrefix() + ".replicas=true");
         }
         if (discarded || (outcome != PrimaryCheck.Outcome.PRIMARY && !(unsure && failed))) {
-            cache.values().answeredByReplica();
+            cache.readThrough().answeredByReplica();
         }
         return false;
     }
@@ -123,7 +123,7 @@ final class LoadConnections {
 
     /** JPA would answer a second run with the entities of the first. */
     private boolean canRunAgain() {
-        FirstLevelCaches.empty();
-        return !inCallersTransaction && (apart || FirstLevelCaches.areEmpty());
+        FirstLevelCaches.clearMyBatis();
+        return !inCallersTransaction && (requiresNew || FirstLevelCaches.isJpaContextEmpty());
     }
 }

@@ -6,7 +6,7 @@ import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.ExtendedManagers;
-import dev.lockstep.spring.internal.ForeignVariables;
+import dev.lockstep.spring.internal.ForeignVariableBindHandler;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Map;
 import java.util.Set;
@@ -35,52 +35,52 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
 
-/** Spring's caches beside a database, where {@code lockstep.cache.NAME.database} wants them. */
+/** Auto-configuration for Spring caches that are kept consistent with a database, enabled by {@code lockstep.cache.NAME.database}. */
 @AutoConfiguration(after = LockstepAutoConfiguration.class)
 @ConditionalOnProperty(name = "lockstep.enabled", havingValue = "true", matchIfMissing = true)
-@Conditional(LockstepDatabaseAutoConfiguration.Wanted.class)
+@Conditional(LockstepDatabaseAutoConfiguration.OnDatabaseCacheCondition.class)
 @EnableConfigurationProperties(LockstepDatabaseProperties.class)
 public class LockstepDatabaseAutoConfiguration {
 
-    private static final String LIBRARY = "dev.lockstep.readthrough.ReadThrough";
+    private static final String READ_THROUGH_CLASS = "dev.lockstep.readthrough.ReadThrough";
 
-    static Set<String> caches(Environment environment, Predicate<Level> levels) {
+    static Set<String> cachePatterns(Environment environment, Predicate<Level> levels) {
         return Binder.get(environment)
                 .bindOrCreate(
                         "lockstep",
                         Bindable.of(LockstepDatabaseProperties.class),
-                        new ForeignVariables(BindHandler.DEFAULT))
+                        new ForeignVariableBindHandler(BindHandler.DEFAULT))
                 .cache()
                 .entrySet()
                 .stream()
-                .filter(one -> one.getValue().database() != null
-                        && levels.test(one.getValue().database()))
+                .filter(entry -> entry.getValue().database() != null
+                        && levels.test(entry.getValue().database()))
                 .map(Map.Entry::getKey)
                 .collect(Collectors.toUnmodifiableSet());
     }
 
-    static class Wanted implements Condition {
+    static class OnDatabaseCacheCondition implements Condition {
 
         @Override
         public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-            return !caches(context.getEnvironment(), any -> true).isEmpty();
+            return !cachePatterns(context.getEnvironment(), any -> true).isEmpty();
         }
     }
 
     /** Lets the caches see which server answers each load. */
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = {LIBRARY, "org.springframework.jdbc.core.JdbcTemplate"})
+    @ConditionalOnClass(name = {READ_THROUGH_CLASS, "org.springframework.jdbc.core.JdbcTemplate"})
     static class Watching {
 
         @Bean
-        static ConnectionWatch lockstepConnectionWatch(ConfigurableListableBeanFactory beans) {
-            return new ConnectionWatch(beans);
+        static DataSourceWatcher lockstepConnectionWatch(ConfigurableListableBeanFactory beans) {
+            return new DataSourceWatcher(beans);
         }
     }
 
     /** The database caches, and the hooks that they need. */
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = LIBRARY)
+    @ConditionalOnClass(name = READ_THROUGH_CLASS)
     static class Caches {
 
         @Bean(ValueSources.BEAN)
@@ -98,25 +98,25 @@ public class LockstepDatabaseAutoConfiguration {
         }
 
         @Bean
-        static AnnotatedCalls lockstepAnnotatedCalls(
+        static CacheAdvisorPostProcessor lockstepAnnotatedCalls(
                 BeanFactory beans,
                 Environment environment,
                 ObjectProvider<CacheOperationSource> operations,
                 ObjectProvider<PlatformTransactionManager> transactions,
                 ObjectProvider<TransactionAttributeSource> attributes) {
-            return new AnnotatedCalls(
+            return new CacheAdvisorPostProcessor(
                     beans,
                     operations,
                     transactions,
                     attributes,
-                    new CacheNames(caches(environment, any -> true)),
-                    caches(environment, level -> level != Level.SOON_EQUAL));
+                    new CacheNames(cachePatterns(environment, any -> true)),
+                    cachePatterns(environment, level -> level != Level.SOON_EQUAL));
         }
     }
 
-    /** Counters for monitoring, as those of any cache that is read through. */
+    /** Publishes the caches' meters. */
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = {LIBRARY, "io.micrometer.core.instrument.binder.MeterBinder"})
+    @ConditionalOnClass(name = {READ_THROUGH_CLASS, "io.micrometer.core.instrument.binder.MeterBinder"})
     static class Metering {
 
         @Bean
@@ -128,7 +128,7 @@ public class LockstepDatabaseAutoConfiguration {
 
     /** Fails the application's start if lockstep-readthrough is missing. */
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnMissingClass(LIBRARY)
+    @ConditionalOnMissingClass(READ_THROUGH_CLASS)
     static class Missing {
 
         @Bean

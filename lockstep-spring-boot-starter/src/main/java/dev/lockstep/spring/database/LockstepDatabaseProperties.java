@@ -25,13 +25,13 @@ public record LockstepDatabaseProperties(
     @ConstructorBinding
     public LockstepDatabaseProperties {}
 
-    /** With the usual way to follow. */
+    /** Uses the default settings for following the database's log. */
     public LockstepDatabaseProperties(Map<String, Named> cache, Common database) {
         this(cache, database, new Follow(Duration.ofSeconds(10), null, null, null));
     }
 
     /**
-     * How far a cache agrees with the database.
+     * The consistency level of a cache relative to its database.
      *
      * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
      */

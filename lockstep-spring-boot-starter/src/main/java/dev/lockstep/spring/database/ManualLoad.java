@@ -16,15 +16,16 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import reactor.core.scheduler.Schedulers;
 
 /**
- * A load between the application's own {@code Cache.get} and {@code Cache.put}. Nothing says whether that put will come, so the load
- * expires once its thread has stopped querying. It belongs to that thread; only its expiry runs on another.
+ * A load between the application's own {@code Cache.get} miss and its {@code Cache.put}, without annotations. It may hold the key's claim,
+ * the exclusive right to fill it. The put may never come, so the load expires once its thread has stopped querying. Confined to that
+ * thread, except for the expiry.
  */
 final class ManualLoad {
 
-    /** Each checks every connection of its thread. */
+    /** Bounded, since each load checks every connection of its thread. */
     private static final int MAX_PER_THREAD = 64;
 
-    private static final int MAX_SECONDS = 10;
+    private static final int MAX_LIFETIME_SECONDS = 10;
 
     private static final Pattern QUERY =
             Pattern.compile("(?is)(?:[\\s(]++|/\\*.*?\\*/|--[^\\n]*+)*+(?:select|with)\\b");
@@ -43,34 +44,34 @@ final class ManualLoad {
 
     /** Begins after a miss. An earlier miss of the cache whose queries were followed by no put is taken to have found nothing. */
     static void begin(PendingLoad load) {
-        abandon(earlier -> earlier.load.cache == load.cache && earlier.load.queries() > 0);
+        abandon(earlier -> earlier.load.cache == load.cache && earlier.load.queryCount() > 0);
         List<ManualLoad> pending = new ArrayList<>(pending());
         if (pending.size() >= MAX_PER_THREAD) {
-            load.giveUp();
+            load.abandon();
             return;
         }
         ManualLoad manual = new ManualLoad(load);
         pending.add(manual);
         PENDING.set(pending);
-        manual.expireLater(MAX_SECONDS, 0);
+        manual.scheduleExpiryCheck(MAX_LIFETIME_SECONDS, 0);
     }
 
-    private void expireLater(int seconds, int queriesSoFar) {
-        Schedulers.parallel().schedule(() -> expireIfIdle(seconds - 1, queriesSoFar), 1, TimeUnit.SECONDS);
+    private void scheduleExpiryCheck(int secondsLeft, int queriesSoFar) {
+        Schedulers.parallel().schedule(() -> expireIfIdle(secondsLeft - 1, queriesSoFar), 1, TimeUnit.SECONDS);
     }
 
     private synchronized void expireIfIdle(int secondsLeft, int queriesBefore) {
         boolean mayBeLoading =
-                load.isQuerying() || load.queries() != queriesBefore || load.cache.group.fillsOnPutAfterAnyLoad();
+                load.isQuerying() || load.queryCount() != queriesBefore || load.cache.group.fillsOnPutAfterAnyLoad();
         if (!ended && secondsLeft > 0 && mayBeLoading) {
-            expireLater(secondsLeft, load.queries());
-        } else if (end()) {
+            scheduleExpiryCheck(secondsLeft, load.queryCount());
+        } else if (tryEnd()) {
             load.releaseClaim();
         }
     }
 
     /** Returns false if it had ended already. */
-    private synchronized boolean end() {
+    private synchronized boolean tryEnd() {
         boolean wasPending = !ended;
         ended = true;
         return wasPending;
@@ -79,7 +80,7 @@ final class ManualLoad {
     /** Ends this thread's load of the key, and leaves it to the caller; null if there is none. */
     static @Nullable PendingLoad take(DatabaseCache cache, ResolvedKey key) {
         for (ManualLoad manual : pending()) {
-            if (manual.load.isFor(cache, key) && manual.end()) {
+            if (manual.load.isFor(cache, key) && manual.tryEnd()) {
                 remove(manual);
                 return manual.load;
             }
@@ -113,12 +114,12 @@ final class ManualLoad {
         }
     }
 
-    private static void abandon(Predicate<ManualLoad> which) {
+    private static void abandon(Predicate<ManualLoad> filter) {
         for (ManualLoad manual : pending()) {
-            if (which.test(manual)) {
-                manual.end();
+            if (filter.test(manual)) {
+                manual.tryEnd();
                 remove(manual);
-                manual.load.giveUp();
+                manual.load.abandon();
             }
         }
     }
@@ -135,11 +136,11 @@ final class ManualLoad {
     }
 
     /** A {@code Cache.put} of the application, which stores its value only if it completes a {@link ManualLoad}. */
-    record Put(DatabaseCache cache, KeyResolver keys) {
+    record Put(DatabaseCache cache, KeyResolver resolver) {
 
         private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
 
-        /** Returns false if the put has to count as a change. */
+        /** Returns false if the put must be treated as an eviction. */
         boolean tryFill(Object key, @Nullable Object value) {
             if (!cache.group.fillsOnPut()) {
                 if (cache.group.shouldLog("put")) {
@@ -147,38 +148,38 @@ final class ManualLoad {
                             "Cache.put on the cache {} evicts the key instead of storing the value. If your code puts what it has loaded"
                                     + " after a miss, set {}.fill-on-put=true",
                             cache.getName(),
-                            cache.group.property());
+                            cache.group.propertyPrefix());
                 }
                 return false;
             }
             // In a transaction, the update may follow the put, as it does with JPA.
             boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive();
-            Cache ordinary = keys.ordinary();
+            Cache ordinary = resolver.ordinaryCache();
             if (ordinary != null && !inTransaction) {
                 cache.evict(key);
                 ordinary.put(key, value);
                 return true;
             }
-            ResolvedKey resolved = keys.resolve(key);
+            ResolvedKey resolved = resolver.resolve(key);
             PendingLoad load = ManualLoad.take(cache, resolved);
             try {
-                if (load == null || inTransaction || cache.source().isHeld() || !load.mayFillOnPut()) {
+                if (load == null || inTransaction || cache.source().holdsConnection() || !load.mayFillOnPut()) {
                     if (cache.group.shouldLog("put")) {
                         log.info(
                                 "A Cache.put on the cache {} evicts its key. It stores a value only outside of a transaction, after its thread has"
                                         + " missed the key and queried the cache's database. For values from another service, set {}.fill-on-put=any-load",
                                 cache.getName(),
-                                cache.group.property());
+                                cache.group.propertyPrefix());
                     }
                     return false;
                 }
                 if (load.hasClaim()) {
-                    load.loaded(value, false);
+                    load.complete(value, false);
                     return true;
                 }
             } finally {
                 if (load != null) {
-                    load.giveUp();
+                    load.abandon();
                 }
             }
             return isAbsentOrEqual(resolved, value);
@@ -189,8 +190,11 @@ final class ManualLoad {
          * key with many readers from ever being filled.
          */
         private boolean isAbsentOrEqual(ResolvedKey key, @Nullable Object value) {
-            try (Lookup<Object> now = keys.view(cache.values(), key.namespace()).lookUp(key.structured())) {
-                return now.isFound() ? keys.plain().hasSameEncoding(now.value(), value) : now.mayFill();
+            try (Lookup<Object> lookup =
+                    resolver.view(cache.readThrough(), key.namespace()).lookUp(key.structured())) {
+                return lookup.isFound()
+                        ? resolver.springFormat().hasSameEncoding(lookup.value(), value)
+                        : lookup.mayFill();
             }
         }
     }

@@ -15,7 +15,10 @@ final class OpenConnections {
 
     private final ThreadLocal<Map<Connection, State>> byThread = ThreadLocal.withInitial(() -> new WeakHashMap<>(2));
 
-    /** @param isEnlisted whether it was in a transaction when it was handed out, which then outlasts {@code close()} */
+    /**
+     * @param isWatched whether it is wrapped in a proxy that reports its statements to cache loads
+     * @param isEnlisted whether it was already in a transaction when it was handed out, which then outlasts {@code close()}
+     */
     void add(Connection connection, boolean isWatched, boolean isEnlisted) {
         stillOpen().put(connection, new State(isWatched, isEnlisted));
     }
@@ -24,7 +27,7 @@ final class OpenConnections {
         return select(state -> true);
     }
 
-    /** Those that a load could use without being seen. */
+    /** The connections that a cache load could use without that being reported. */
     List<Connection> unwatched() {
         return select(state -> !state.isWatched() || state.isEnlisted());
     }
@@ -33,12 +36,12 @@ final class OpenConnections {
         return select(State::isEnlisted);
     }
 
-    private List<Connection> select(Predicate<State> wanted) {
+    private List<Connection> select(Predicate<State> filter) {
         Map<Connection, State> open = stillOpen();
         return open.isEmpty()
                 ? List.of()
                 : open.entrySet().stream()
-                        .filter(one -> wanted.test(one.getValue()))
+                        .filter(entry -> filter.test(entry.getValue()))
                         .map(Map.Entry::getKey)
                         .filter(Objects::nonNull)
                         .toList();

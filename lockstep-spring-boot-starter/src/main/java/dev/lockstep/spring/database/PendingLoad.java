@@ -12,7 +12,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** A value that a method of the application is loading, and any right to keep it for others. Belongs to one thread at a time. */
+/**
+ * A cache miss whose value a method of the application is loading. It observes the method's connections and transactions, and caches the
+ * value only if that is committed data from the primary, no older than the lookup.
+ *
+ * <p>The lookup may hold the key's <em>claim</em>, the exclusive right to fill it. An <em>unwatched</em> connection is one whose statements
+ * are not reported to this load. Not thread-safe.
+ */
 final class PendingLoad {
 
     private static final Logger log = LoggerFactory.getLogger(PendingLoad.class);
@@ -22,40 +28,43 @@ final class PendingLoad {
     private final Lookup<Object> lookup;
     final ValueSource source;
     final LoadConnections connections;
-    private final @Nullable Object connection;
-    private final boolean older;
-    private final boolean apart;
-    private final Set<Connection> unasked = Collections.newSetFromMap(new IdentityHashMap<>(2));
-    private final List<Connection> unwatched;
+    private final @Nullable Object boundAtLookup;
+    /** Whether the thread had a bound connection before the lookup, which may have an older snapshot. */
+    private final boolean predatesLookup;
+
+    private final boolean requiresNew;
+    private final Set<Connection> uncheckedConnections = Collections.newSetFromMap(new IdentityHashMap<>(2));
+    private final List<Connection> unwatchedConnections;
 
     /** The connections that were in a transaction when the load got them. */
     private final Set<Connection> enlisted = Collections.newSetFromMap(new IdentityHashMap<>(2));
 
-    private boolean tookUnwatched;
+    private boolean usedUnwatched;
     private volatile boolean isQuerying;
-    private final AtomicInteger queries = new AtomicInteger();
-    private boolean asked;
-    private boolean wasApart;
-    private boolean doubtful;
+    private final AtomicInteger queryCount = new AtomicInteger();
+    private boolean anyConnectionChecked;
+    private boolean ownTransactionCommitted;
+    /** Set once anything suggests that the value may be stale or uncommitted. */
+    private boolean tainted;
 
     /** Null until the method's last run has ended. */
-    private @Nullable Boolean mayKeep;
+    private @Nullable Boolean cacheable;
 
     /**
-     * Begins when the key was looked up, and before anything is loaded.
+     * Created after the lookup, and before anything is loaded.
      *
-     * @param apart whether that will happen in a transaction of its own, as the method's annotation says
+     * @param requiresNew whether the method runs in a transaction of its own, by its annotation
      */
-    PendingLoad(DatabaseCache cache, ResolvedKey key, Lookup<Object> lookup, ValueSource source, boolean apart) {
+    PendingLoad(DatabaseCache cache, ResolvedKey key, Lookup<Object> lookup, ValueSource source, boolean requiresNew) {
         this.cache = cache;
         this.key = key;
         this.lookup = lookup;
         this.source = source;
-        connection = source.inUse();
-        older = connection != null;
-        this.apart = apart;
-        connections = new LoadConnections(cache, source, apart);
-        unwatched = isInTransaction() ? List.of() : source.unwatched();
+        boundAtLookup = source.boundConnection();
+        predatesLookup = boundAtLookup != null;
+        this.requiresNew = requiresNew;
+        connections = new LoadConnections(cache, source, requiresNew);
+        unwatchedConnections = isInTransaction() ? List.of() : source.unwatchedConnections();
     }
 
     boolean isFor(DatabaseCache other, ResolvedKey otherKey) {
@@ -64,204 +73,207 @@ final class PendingLoad {
 
     /** Checks the caller's transaction before the load. Returns false if the value will certainly not be cached. */
     boolean checkTransaction() {
-        boolean usesCallersConnection = older && !apart;
+        boolean usesCallersConnection = predatesLookup && !requiresNew;
         if (usesCallersConnection && source.markIfIdle(connections.check, cache.group.settings.strict())) {
             return true;
         }
-        return (!usesCallersConnection || source.mayShow(connections.check, true))
+        return (!usesCallersConnection || source.mayCacheFromBound(connections.check, true))
                 && !source.isInStaleExternalTransaction();
     }
 
     /** Records a statement's connection. That of a transaction is checked at its commit or the method's end. */
-    void uses(ValueSource of, Connection used, boolean isEnlisted) {
-        if (of == source) {
-            queries.incrementAndGet();
+    void onStatement(ValueSource statementSource, Connection connection, boolean isEnlisted) {
+        if (statementSource == source) {
+            queryCount.incrementAndGet();
             isQuerying = true;
-            if (isEnlisted && enlisted.add(used) && hasClaim()) {
-                connections.check.markIfIdle(used);
+            if (isEnlisted && enlisted.add(connection) && hasClaim()) {
+                connections.check.markIfIdle(connection);
             }
-            connections.prepare(used);
-            doubtful |= cache.group.settings.strict() && !source.isDefaultSchema(used);
+            connections.prepare(connection);
+            tainted |= cache.group.settings.strict() && !source.isDefaultSchema(connection);
 
             if (isEnlisted || !isInTransaction()) {
-                unasked.add(used);
+                uncheckedConnections.add(connection);
             }
         }
     }
 
     /** Records a connection that the load takes beside that of its transaction. */
     void addUncheckedConnection(Connection other) {
-        unasked.add(other);
+        uncheckedConnections.add(other);
     }
 
     /** Records a connection whose statements cannot be seen. */
-    void usesUnwatched() {
-        tookUnwatched = true;
-        doubtful |= cache.group.settings.strict();
+    void onUnwatchedConnection() {
+        usedUnwatched = true;
+        tainted |= cache.group.settings.strict();
     }
 
     /** The locks of a never-older cache do not cover another database. A soon-equal cache needs none. */
-    void usesOtherDatabase() {
-        usesUnwatched();
+    void onOtherDatabase() {
+        onUnwatchedConnection();
         if (cache.isNeverOlder()) {
-            doubtful = true;
+            tainted = true;
             if (cache.group.shouldLog("other database")) {
                 log.warn(
                         "A value of the cache {} is not cached, since its load used another database than the cache's."
                                 + " If its rows are there, name that DataSource in {}.data-source",
                         cache.getName(),
-                        cache.group.property());
+                        cache.group.propertyPrefix());
             }
         }
     }
 
-    /** How many statements were seen. Any thread may ask. */
-    int queries() {
-        return queries.get();
+    /** How many statements were observed. Thread-safe. */
+    int queryCount() {
+        return queryCount.get();
     }
 
-    /** Whether the load holds the connection of its last statement. Any thread may ask. */
+    /** Whether the load holds the connection of its last statement. Thread-safe. */
     boolean isQuerying() {
         return isQuerying;
     }
 
     /** Whether the value of the application's own put counts as loaded, and as committed. */
     boolean mayFillOnPut() {
-        if ((queries() == 0 || tookUnwatched) && !cache.group.fillsOnPutAfterAnyLoad()) {
+        if ((queryCount() == 0 || usedUnwatched) && !cache.group.fillsOnPutAfterAnyLoad()) {
             return false;
         }
-        mayKeep = isPublic();
+        cacheable = checkCacheable();
         connections.releaseAll();
-        return mayKeep;
+        return cacheable;
     }
 
     boolean hasClaim() {
         return lookup.mayFill();
     }
 
-    /** As {@link #giveUp}, from another thread than the load's. */
+    /** As {@link #abandon}, from another thread than the load's. */
     void releaseClaim() {
         lookup.close();
     }
 
     private boolean isInTransaction() {
-        return TransactionSynchronizationManager.isActualTransactionActive() && source.inUse() != null;
+        return TransactionSynchronizationManager.isActualTransactionActive() && source.boundConnection() != null;
     }
 
     /** Checks which server answered the method, just before this connection goes back to its pool. */
-    void leaves(Connection used) {
+    void onConnectionClosing(Connection connection) {
         isQuerying = false;
-        if (unasked.remove(used)) {
-            asked = true;
-            doubtful |= !source.mayKeep(connections.check, used, enlisted.contains(used));
+        if (uncheckedConnections.remove(connection)) {
+            anyConnectionChecked = true;
+            tainted |= !source.mayCacheFrom(connections.check, connection, enlisted.contains(connection));
         }
-        connections.release(used);
+        connections.release(connection);
     }
 
     /** A transaction that began after the lookup is about to commit on this thread: the value may come from there. */
-    void sawCommit() {
-        boolean own = apart && source.inUse() != connection;
-        wasApart |= own;
-        asked = true;
+    void onCommit() {
+        boolean isOwnTransaction = requiresNew && source.boundConnection() != boundAtLookup;
+        ownTransactionCommitted |= isOwnTransaction;
+        anyConnectionChecked = true;
         // The writers' locks do not cover a transaction in another database, or on a replica.
-        doubtful |= (apart && !own) || !source.mayShow(connections.check, older && !own);
+        tainted |= (requiresNew && !isOwnTransaction)
+                || !source.mayCacheFromBound(connections.check, predatesLookup && !isOwnTransaction);
     }
 
     /** A transaction was rolled back meanwhile, and what it had written may be in the value. */
-    void sawRollback() {
-        doubtful = true;
+    void onRollback() {
+        tainted = true;
     }
 
-    /** Asks the connections of a run that has ended, and returns whether the method has to run again. */
+    /** Checks the connections of a finished run, and returns whether the method must run again. */
     boolean needsAnotherRun(boolean failed) {
-        if (mayKeep != null) {
+        if (cacheable != null) {
             return false;
         }
-        mayKeep = !failed && isPublic();
+        cacheable = !failed && checkCacheable();
         connections.releaseAll();
-        return connections.needAnotherRun(failed);
+        return connections.needsRetry(failed);
     }
 
     /** Forgets a run whose answer is not used. */
     void restart() {
         connections.restart();
-        mayKeep = null;
-        unasked.clear();
+        cacheable = null;
+        uncheckedConnections.clear();
         enlisted.clear();
-        asked = false;
-        wasApart = false;
-        doubtful = false;
+        anyConnectionChecked = false;
+        ownTransactionCommitted = false;
+        tainted = false;
     }
 
     /** The method has returned on the thread that called it. */
-    void loaded(@Nullable Object value, boolean synchronizedLoad) {
-        end(value, synchronizedLoad, mayKeep == null ? isPublic() : mayKeep);
+    void complete(@Nullable Object value, boolean synchronizedLoad) {
+        finish(value, synchronizedLoad, cacheable == null ? checkCacheable() : cacheable);
     }
 
-    /** Asks every connection, also after the first no: its answer decides whether the caller may have the value. */
-    private boolean isPublic() {
-        List.copyOf(unasked).forEach(this::leaves);
-        boolean shown = apart ? wasApart : mayShow();
-        for (Connection held : unwatched) {
-            shown &= enlisted.contains(held) || mayShowUnwatched(held);
+    /** Checks every connection, even after one has failed, since the results also decide whether the caller may get the value. */
+    private boolean checkCacheable() {
+        List.copyOf(uncheckedConnections).forEach(this::onConnectionClosing);
+        boolean passed = requiresNew ? ownTransactionCommitted : checkCallersContext();
+        for (Connection held : unwatchedConnections) {
+            passed &= enlisted.contains(held) || checkUnwatched(held);
         }
-        return shown && !doubtful;
+        return passed && !tainted;
     }
 
     /**
-     * A connection from before the load may have answered it, such as that of a request's EntityManager. If the load had another, it is
-     * seldom asked: it may be in the middle of a long result.
+     * A connection that predates the load may have answered it, such as that of a request's EntityManager. If the load used another one,
+     * this one is rarely queried, since it may be streaming a long result.
      */
-    private boolean mayShowUnwatched(Connection held) {
-        if (!asked) {
-            return source.mayKeep(connections.check, held, OpenConnections.isInTransaction(held));
+    private boolean checkUnwatched(Connection held) {
+        if (!anyConnectionChecked) {
+            return source.mayCacheFrom(connections.check, held, OpenConnections.isInTransaction(held));
         }
-        connections.askIfDoubtful(held);
+        connections.checkIfUnverified(held);
         return !source.hasOtherServers() && source.caches().mayKeepWhatWasReadByAnyConnection();
     }
 
-    private boolean mayShow() {
-        boolean held = older || (source.canBeAsked() && source.inUse() != null);
+    private boolean checkCallersContext() {
+        boolean held = predatesLookup || (source.supportsServerCheck() && source.boundConnection() != null);
         if (held) {
-            return source.mayShow(connections.check, older);
+            return source.mayCacheFromBound(connections.check, predatesLookup);
         }
-        if (asked) {
+        if (anyConnectionChecked) {
             return !(cache.group.settings.strict() && source.isInUnrelatedTransaction());
         }
-        return !doubtful
+        return !tainted
                 && !source.isInUnrelatedTransaction()
-                && (unwatched.isEmpty() ? mayShowUnseen() : source.caches().mayKeepWhatWasReadByAnyConnection());
+                && (unwatchedConnections.isEmpty()
+                        ? mayCacheUnobservedLoad()
+                        : source.caches().mayKeepWhatWasReadByAnyConnection());
     }
 
-    private boolean mayShowUnseen() {
+    private boolean mayCacheUnobservedLoad() {
         boolean strict = cache.group.settings.strict();
-        if ((strict || source.canBeAsked()) && cache.group.shouldLog("unseen load")) {
+        if ((strict || source.supportsServerCheck()) && cache.group.shouldLog("unseen load")) {
             log.warn(
                     "Lockstep saw no query in a load of the cache {}, so it cannot tell whether the value is current. {} {}.strict=true."
                             + " To have a load checked, query on the calling thread, by JdbcTemplate, JPA, MyBatis or in a @Transactional method",
                     cache.getName(),
                     strict ? "Such values are not cached, because of" : "Such values are cached, unless you set",
-                    cache.group.property());
+                    cache.group.propertyPrefix());
         }
         return !strict && source.caches().mayKeepWhatWasReadByAnyConnection();
     }
 
     /** The method has finished on another thread, whose transactions were not watched. */
-    void loadedElsewhere(@Nullable Object value) {
-        boolean isRefused = older && !apart && Boolean.FALSE.equals(mayKeep);
-        end(value, false, !doubtful && !isRefused && !source.routesReadsToReplicas() && mayShowUnseen());
+    void completeAsync(@Nullable Object value) {
+        boolean isRefused = predatesLookup && !requiresNew && Boolean.FALSE.equals(cacheable);
+        finish(value, false, !tainted && !isRefused && !source.routesReadsToReplicas() && mayCacheUnobservedLoad());
     }
 
-    private void end(@Nullable Object value, boolean synchronizedLoad, boolean keeps) {
+    private void finish(@Nullable Object value, boolean synchronizedLoad, boolean shouldCache) {
         try (lookup) {
-            if (keeps && lookup.mayFill()) {
+            if (shouldCache && lookup.mayFill()) {
                 lookup.fill(value, cache.expiryOf(key, value, synchronizedLoad));
             }
         }
     }
 
     /** Releases the claim without a value. */
-    void giveUp() {
+    void abandon() {
         connections.releaseAll();
         lookup.close();
     }

@@ -15,16 +15,18 @@ final class RepeatedEvictions implements AutoCloseable {
 
     private static final long POLL_MILLIS = 5;
 
-    private final IdentityHashMap<Connection, TransactionChanges> pending = new IdentityHashMap<>();
+    private final IdentityHashMap<Connection, TransactionChanges> changesByTransaction = new IdentityHashMap<>();
 
     synchronized void add(Connection transaction, DatabaseCache cache, Eviction eviction) {
-        if (!pending.containsKey(transaction)) {
-            pollLater(transaction);
+        if (!changesByTransaction.containsKey(transaction)) {
+            schedulePoll(transaction);
         }
-        pending.computeIfAbsent(transaction, any -> new TransactionChanges()).add(cache, eviction);
+        changesByTransaction
+                .computeIfAbsent(transaction, any -> new TransactionChanges())
+                .add(cache, eviction);
     }
 
-    private void pollLater(Connection transaction) {
+    private void schedulePoll(Connection transaction) {
         Schedulers.boundedElastic().schedule(() -> poll(transaction), POLL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
@@ -33,9 +35,9 @@ final class RepeatedEvictions implements AutoCloseable {
         TransactionChanges due = null;
         synchronized (this) {
             if (hasEnded) {
-                due = pending.remove(transaction);
-            } else if (pending.containsKey(transaction)) {
-                pollLater(transaction);
+                due = changesByTransaction.remove(transaction);
+            } else if (changesByTransaction.containsKey(transaction)) {
+                schedulePoll(transaction);
             }
         }
         if (due != null) {
@@ -54,7 +56,7 @@ final class RepeatedEvictions implements AutoCloseable {
 
     @Override
     public synchronized void close() {
-        pending.values().forEach(due -> due.afterCompletion(TransactionSynchronization.STATUS_UNKNOWN));
-        pending.clear();
+        changesByTransaction.values().forEach(due -> due.afterCompletion(TransactionSynchronization.STATUS_UNKNOWN));
+        changesByTransaction.clear();
     }
 }

@@ -3,10 +3,11 @@ package dev.lockstep.spring.database;
 import dev.lockstep.readthrough.Namespace;
 
 /**
- * A key as Spring's configuration converts it on the calling thread.
+ * A cache key as Spring's configuration converts it on the calling thread.
  *
+ * @param namespace derived from the key prefix, which may depend on the thread's tenant
  * @param original the application's key
- * @param text the result of its conversion
+ * @param text the key converted to a string
  */
 record ResolvedKey(Namespace namespace, Object original, String text) {
 

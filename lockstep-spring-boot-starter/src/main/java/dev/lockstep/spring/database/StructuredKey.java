@@ -13,25 +13,26 @@ import org.springframework.cache.interceptor.SimpleKey;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * A key whose text may equal that of another key, such as {@code ("a,b", "c")} and {@code ("a", "b,c")}.
+ * Pairs a key's text with its structure, so that the cache can distinguish keys with equal text, such as {@code ("a,b", "c")} and
+ * {@code ("a", "b,c")}.
  *
- * @param text what Spring makes of it: its name in Redis. Not a String, which the cache would take for a part of the key
- * @param original the object by which the cache distinguishes it
+ * @param text Spring's conversion of the key, its name in Redis. A supplier, since the cache would hash a String as part of the structure
+ * @param original the object whose structure the cache hashes
  */
 record StructuredKey(Supplier<String> text, @Nullable Object original) {
 
     /** A SimpleKey has no getter. */
-    private static final Field PARAMS = Objects.requireNonNull(
+    private static final Field PARAMS_FIELD = Objects.requireNonNull(
             ReflectionUtils.findField(SimpleKey.class, "params"),
             "This release of Spring has a SimpleKey without params");
 
     static {
-        ReflectionUtils.makeAccessible(PARAMS);
+        ReflectionUtils.makeAccessible(PARAMS_FIELD);
     }
 
-    /** The key as the cache gets it: the text alone if that says it all. */
+    /** The key to pass to the cache: just the text, if that is unambiguous. */
     static Object of(Object key, String text) {
-        return isPlain(key) ? text : new StructuredKey(() -> text, opened(key));
+        return isPlain(key) ? text : new StructuredKey(() -> text, unwrapSimpleKey(key));
     }
 
     static boolean isPlain(Object key) {
@@ -42,13 +43,13 @@ record StructuredKey(Supplier<String> text, @Nullable Object original) {
     }
 
     /** Whether equal keys may have other texts: Spring writes the members of these in the order in which they come. */
-    static boolean hasManyTexts(Object key) {
+    static boolean hasUnstableText(Object key) {
         return (key instanceof Set<?> set && set.size() > 1) || (key instanceof Map<?, ?> map && map.size() > 1);
     }
 
-    private static @Nullable Object opened(@Nullable Object key) {
-        return key instanceof SimpleKey && ReflectionUtils.getField(PARAMS, key) instanceof Object[] params
-                ? Arrays.stream(params).map(StructuredKey::opened).toList()
+    private static @Nullable Object unwrapSimpleKey(@Nullable Object key) {
+        return key instanceof SimpleKey && ReflectionUtils.getField(PARAMS_FIELD, key) instanceof Object[] params
+                ? Arrays.stream(params).map(StructuredKey::unwrapSimpleKey).toList()
                 : key;
     }
 

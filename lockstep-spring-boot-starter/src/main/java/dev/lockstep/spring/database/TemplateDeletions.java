@@ -15,9 +15,10 @@ import org.slf4j.LoggerFactory;
 import org.springframework.util.PatternMatchUtils;
 
 /**
- * Evicts from a database cache when the application deletes the key that Spring's cache would have, such as {@code prices::17}.
+ * Evicts from a database cache when the application uses a RedisTemplate to delete the key that Spring's ordinary cache would have, such as
+ * {@code prices::17}. The database cache stores its entries under other keys.
  *
- * <p>Looking for such keys evicts too: the application finds none, so it would skip the deletion.
+ * <p>Searching for such keys evicts too: the application finds none, so it would skip the deletion.
  */
 final class TemplateDeletions implements KeyCommandListener {
 
@@ -27,19 +28,19 @@ final class TemplateDeletions implements KeyCommandListener {
     private static final List<String> CACHE_PACKAGES =
             List.of("dev.lockstep.spring.cache.", "org.springframework.data.redis.cache.");
 
-    private final Map<DatabaseCache, String> prefixes = new LinkedHashMap<>();
+    private final Map<DatabaseCache, String> springPrefixByCache = new LinkedHashMap<>();
 
     TemplateDeletions(Collection<CacheGroup> groups, ExtendedManagers managers) {
         for (CacheGroup group : groups) {
-            String prefix = group.rootKeys().distinctSpringPrefix();
+            String prefix = group.rootResolver().distinctSpringPrefix();
             if (prefix != null) {
-                prefixes.put(new DatabaseCache(group, managers.define(group.rootName())), prefix);
+                springPrefixByCache.put(new DatabaseCache(group, managers.define(group.rootName())), prefix);
             }
         }
     }
 
     boolean isEmpty() {
-        return prefixes.isEmpty();
+        return springPrefixByCache.isEmpty();
     }
 
     @Override
@@ -56,7 +57,7 @@ final class TemplateDeletions implements KeyCommandListener {
         List<String> texts = Stream.of(redisKeys)
                 .map(key -> new String(key, StandardCharsets.UTF_8))
                 .toList();
-        prefixes.forEach((cache, prefix) -> {
+        springPrefixByCache.forEach((cache, prefix) -> {
             List<Object> keys = texts.stream()
                     .filter(text -> text.startsWith(prefix))
                     .<Object>map(text -> text.substring(prefix.length()))
@@ -70,7 +71,7 @@ final class TemplateDeletions implements KeyCommandListener {
     @Override
     public void onSearch(byte[] pattern) {
         String text = new String(pattern, StandardCharsets.UTF_8);
-        prefixes.forEach((cache, prefix) -> {
+        springPrefixByCache.forEach((cache, prefix) -> {
             if (searchesUnder(prefix, text) && !isCalledByCache()) {
                 evict(cache, prefix, null, true);
             }
@@ -98,10 +99,13 @@ final class TemplateDeletions implements KeyCommandListener {
                     cache.getName(),
                     cache.group.mainSetting());
         }
-        cache.change(cache.group.rootKeys().evictionOfDeleted(prefix, keys), keys);
+        cache.requestEviction(cache.group.rootResolver().evictionOfDeleted(prefix, keys), keys);
     }
 
-    /** An eviction deletes Spring's key too, perhaps on another thread. The application's loader may also run within a cache. */
+    /**
+     * Whether a cache itself sent the command, as its evictions do, perhaps on another thread. The application's loader also runs inside a
+     * cache, and is recognized by {@link #LOADING_METHODS}.
+     */
     private static boolean isCalledByCache() {
         return StackWalker.getInstance()
                 .walk(frames -> frames.filter(

@@ -14,24 +14,27 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * What the current transaction changes in the caches. {@link CommitHook} reports the changes together just before the commit. Spring
- * keeps this object with the transaction, also while that is suspended.
+ * Collects the cache evictions of the current transaction. {@link CommitHook} applies them together just before the commit; the rest follow
+ * after it. Spring keeps this object with the transaction, even while that is suspended.
  */
 final class TransactionChanges implements TransactionSynchronization {
 
     private static final Logger log = LoggerFactory.getLogger(TransactionChanges.class);
 
-    private final Map<ValueSource, Changes> changes = new LinkedHashMap<>();
+    private final Map<ValueSource, Changes> changesBySource = new LinkedHashMap<>();
+    /** Evictions from Spring's ordinary caches of the same names, which other code may still read. */
     private final Map<DatabaseCache, Set<Runnable>> plainEvictions = new LinkedHashMap<>();
-    private final Set<ValueSource> told = new HashSet<>();
-    private @Nullable RuntimeException refusal;
+    /** The databases whose evictions were all handled before the commit. */
+    private final Set<ValueSource> preparedSources = new HashSet<>();
+
+    private @Nullable RuntimeException commitFailure;
 
     /** The changes of the current transaction; null if there are none. */
-    static @Nullable TransactionChanges find() {
+    static @Nullable TransactionChanges current() {
         if (TransactionSynchronizationManager.isSynchronizationActive()) {
-            for (TransactionSynchronization one : TransactionSynchronizationManager.getSynchronizations()) {
-                if (one instanceof TransactionChanges known) {
-                    return known;
+            for (TransactionSynchronization synchronization : TransactionSynchronizationManager.getSynchronizations()) {
+                if (synchronization instanceof TransactionChanges existing) {
+                    return existing;
                 }
             }
         }
@@ -39,45 +42,45 @@ final class TransactionChanges implements TransactionSynchronization {
     }
 
     /** The changes of the current transaction; null if there is no transaction. */
-    static @Nullable TransactionChanges findOrBegin() {
-        TransactionChanges known = find();
-        if (known == null
+    static @Nullable TransactionChanges currentOrRegister() {
+        TransactionChanges existing = current();
+        if (existing == null
                 && TransactionSynchronizationManager.isSynchronizationActive()
                 && TransactionSynchronizationManager.isActualTransactionActive()) {
-            known = new TransactionChanges();
-            TransactionSynchronizationManager.registerSynchronization(known);
+            existing = new TransactionChanges();
+            TransactionSynchronizationManager.registerSynchronization(existing);
         }
-        return known;
+        return existing;
     }
 
     void add(DatabaseCache cache, Eviction eviction) {
         ValueSource source = cache.source();
-        Changes all = changes.computeIfAbsent(source, any -> new Changes());
-        eviction.addTo(all, cache.values());
+        Changes changes = changesBySource.computeIfAbsent(source, any -> new Changes());
+        eviction.addTo(changes, cache.readThrough());
         Set<Runnable> plain = plainEvictions.computeIfAbsent(cache, any -> new LinkedHashSet<>());
-        if (eviction.plain() != null) {
-            plain.add(eviction.plain());
+        if (eviction.plainEviction() != null) {
+            plain.add(eviction.plainEviction());
         }
-        told.remove(source);
+        preparedSources.remove(source);
     }
 
     /** Blocks the commit since a cache could not take a change, even if the caller catches the failure. */
-    void refuse(RuntimeException cause) {
-        refusal = cause;
+    void failCommit(RuntimeException cause) {
+        commitFailure = cause;
     }
 
     boolean has(DatabaseCache cache, ResolvedKey key) {
-        Changes all = changes.get(cache.source());
-        return all != null && all.has(cache.values().in(key.namespace()), key.structured());
+        Changes changes = changesBySource.get(cache.source());
+        return changes != null && changes.has(cache.readThrough().in(key.namespace()), key.structured());
     }
 
     void beforeCommit() throws SQLException {
-        if (refusal != null) {
-            throw new SQLException(refusal.getMessage(), refusal);
+        if (commitFailure != null) {
+            throw new SQLException(commitFailure.getMessage(), commitFailure);
         }
-        for (Map.Entry<ValueSource, Changes> one : changes.entrySet()) {
-            if (one.getKey().beforeCommit(one.getValue())) {
-                told.add(one.getKey());
+        for (Map.Entry<ValueSource, Changes> entry : changesBySource.entrySet()) {
+            if (entry.getKey().beforeCommit(entry.getValue())) {
+                preparedSources.add(entry.getKey());
             }
         }
     }
@@ -88,22 +91,22 @@ final class TransactionChanges implements TransactionSynchronization {
         if (status == STATUS_ROLLED_BACK) {
             return;
         }
-        changes.forEach((source, all) -> {
+        changesBySource.forEach((source, changes) -> {
             try {
-                if (told.contains(source)) {
-                    all.afterCommit();
+                if (preparedSources.contains(source)) {
+                    changes.afterCommit();
                 } else {
-                    all.committed();
+                    changes.committed();
                 }
             } catch (RuntimeException e) {
-                log.error("The eviction after a commit failed: {} may show older values until they expire", all, e);
+                log.error("The eviction after a commit failed: {} may show older values until they expire", changes, e);
             }
         });
-        plainEvictions.forEach((cache, some) -> {
-            if (status == STATUS_COMMITTED && !told.contains(cache.source())) {
-                cache.wasToldLate();
+        plainEvictions.forEach((cache, evictions) -> {
+            if (status == STATUS_COMMITTED && !preparedSources.contains(cache.source())) {
+                cache.warnOfLateEviction();
             }
-            some.forEach(cache::evictPlain);
+            evictions.forEach(cache::evictPlain);
         });
     }
 }

@@ -8,7 +8,10 @@ import java.sql.SQLException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The database behind some caches, as the calling thread sees it. */
+/**
+ * The database behind some caches, in the context of the calling thread's connections and transactions. It decides whether a loaded value
+ * may be cached, and applies evictions before a commit.
+ */
 interface ValueSource extends AutoCloseable {
 
     CachedDatabase caches();
@@ -16,43 +19,46 @@ interface ValueSource extends AutoCloseable {
     /** Creates the tables that never-older needs, or what is missing of them. */
     void createTables() throws SQLException;
 
-    /** The connection to it that this thread keeps for a while, so that a load may use that; null if there is none. */
+    /** The holder of the connection that Spring has bound to this thread, which a load may use; null if there is none. */
     @Nullable
-    Object inUse();
+    Object boundConnection();
 
-    /** The connections that this thread has taken outside of a load, and not yet closed. Nobody sees whether a load uses them. */
-    default List<Connection> unwatched() {
+    /** The open connections that this thread took outside of a load. Their use by a load is not reported. */
+    default List<Connection> unwatchedConnections() {
         return List.of();
     }
 
-    /** Whether this thread keeps a connection from the others. */
-    default boolean isHeld() {
-        return inUse() != null || !unwatched().isEmpty() || FirstLevelCaches.areConnected();
+    /** Whether this thread holds a pooled connection that other threads may be waiting for. */
+    default boolean holdsConnection() {
+        return boundConnection() != null || !unwatchedConnections().isEmpty() || FirstLevelCaches.holdsJpaConnection();
     }
 
     /** Whether the next load on this thread can see exactly what is committed now. Sends no query. */
-    boolean showsNewest();
+    boolean readsLatestCommitted();
 
-    /** As {@link #showsNewest}, for a transaction that seems to have run no statement yet. This connects a lazy connection. */
+    /** As {@link #readsLatestCommitted}, for a transaction that seems to have run no statement yet. This connects a lazy connection. */
     default boolean isInIdleTransaction() {
         return false;
     }
 
-    /** See {@link PrimaryCheck#markIfIdle}. */
+    /**
+     * Records that the current transaction has not read or written yet, so that its snapshot will be newer than the cache lookup. Returns
+     * whether that is so.
+     */
     default boolean markIfIdle(PrimaryCheck check, boolean requiresDefaultSchema) {
         return false;
     }
 
     /**
-     * Whether the value that this thread has just loaded may be cached. False in doubt.
+     * Whether a value loaded on this thread's bound connection may be cached; false if that is uncertain.
      *
-     * @param older whether it had its connection before the load
+     * @param predatesLookup whether the thread had the connection before the cache lookup
      */
-    boolean mayShow(PrimaryCheck check, boolean older);
+    boolean mayCacheFromBound(PrimaryCheck check, boolean predatesLookup);
 
-    /** As {@link #mayShow}, for a connection that Spring has not bound. */
-    default boolean mayKeep(PrimaryCheck check, Connection connection, boolean older) {
-        return check.mayKeep(connection, older);
+    /** As {@link #mayCacheFromBound}, for a connection that Spring has not bound. */
+    default boolean mayCacheFrom(PrimaryCheck check, Connection connection, boolean predatesLookup) {
+        return check.mayKeep(connection, predatesLookup);
     }
 
     default boolean isDefaultSchema(Connection connection) {
@@ -69,13 +75,13 @@ interface ValueSource extends AutoCloseable {
         return false;
     }
 
-    /** See {@link ExternalTransactions#evict}. */
+    /** Locks and evicts the keys in a transaction that Spring does not manage, and returns whether it did. */
     default boolean evictInExternalTransaction(DatabaseCache cache, Eviction eviction) {
         return false;
     }
 
     /** Whether the database can say which server answers. A cache that is soon-equal also works beside those that cannot. */
-    boolean canBeAsked();
+    boolean supportsServerCheck();
 
     /** Whether the application may choose another server for a connection. */
     boolean hasOtherServers();

@@ -23,18 +23,18 @@ final class ValueSources implements AutoCloseable {
     static final String BEAN = "lockstepDatabaseCaches";
 
     private final ConfigurableListableBeanFactory beans;
-    private final Follow follow;
+    private final Follow followSettings;
     private final ExtendedManagers managers;
-    private final Map<Object, ValueSource> open = new HashMap<>();
-    /** Outlives a database that is away, since it remembers that the application has started. */
-    private final Map<DataSource, CachedDatabase> begun = new HashMap<>();
+    private final Map<Object, ValueSource> openSources = new HashMap<>();
+    /** Kept across failed attempts to reach a database, since each instance remembers that its startup check of Redis has passed. */
+    private final Map<DataSource, CachedDatabase> cachedDatabases = new HashMap<>();
 
     private boolean closed;
 
-    ValueSources(ConfigurableListableBeanFactory beans, Follow follow, ExtendedManagers managers) {
+    ValueSources(ConfigurableListableBeanFactory beans, Follow followSettings, ExtendedManagers managers) {
         this.managers = managers;
         this.beans = beans;
-        this.follow = follow;
+        this.followSettings = followSettings;
     }
 
     private String[] dataSourceNames() {
@@ -45,7 +45,7 @@ final class ValueSources implements AutoCloseable {
 
     /** The bean that the group names, or else the one that Spring would inject; null if there is none. */
     @Nullable
-    String nameOf(CacheGroup group) {
+    String dataSourceNameOf(CacheGroup group) {
         if (group.settings.dataSource() != null || dataSourceNames().length == 0) {
             return group.settings.dataSource();
         }
@@ -56,44 +56,44 @@ final class ValueSources implements AutoCloseable {
         }
     }
 
-    synchronized ValueSource of(CacheGroup group) throws SQLException {
+    synchronized ValueSource getOrOpen(CacheGroup group) throws SQLException {
         Level level = group.opener.level();
         if (closed) {
             throw new IllegalStateException(
                     "The cache " + group.pattern + " was used after its application was closed");
         }
-        String[] known = dataSourceNames();
-        if (known.length == 0 && level == Level.SOON_EQUAL) {
-            ValueSource elsewhere = open.get(this);
-            if (elsewhere == null) {
-                elsewhere = new UnknownSource(CachedDatabase.of(lockstep(), UnknownSource.NONE));
-                open.put(this, elsewhere);
+        String[] beanNames = dataSourceNames();
+        if (beanNames.length == 0 && level == Level.SOON_EQUAL) {
+            ValueSource nonJdbc = openSources.get(this);
+            if (nonJdbc == null) {
+                nonJdbc = new NonJdbcSource(CachedDatabase.of(lockstep(), NonJdbcSource.NO_DATA_SOURCE));
+                openSources.put(this, nonJdbc);
             }
-            return elsewhere;
+            return nonJdbc;
         }
-        String name = nameOf(group);
+        String name = dataSourceNameOf(group);
         if (name == null || !beans.containsBean(name) || !beans.isTypeMatch(name, DataSource.class)) {
-            throw new IllegalStateException(refusal(group, known));
+            throw new IllegalStateException(missingDataSourceMessage(group, beanNames));
         }
-        DataSource source = JdbcSource.plain(beans.getBean(name, DataSource.class));
-        CachedDatabase caches = begun.computeIfAbsent(
-                source,
+        DataSource dataSource = JdbcSource.unwrapTransactionAware(beans.getBean(name, DataSource.class));
+        CachedDatabase cachedDatabase = cachedDatabases.computeIfAbsent(
+                dataSource,
                 any -> CachedDatabase.of(lockstep(), any)
-                        .followAs(follow.url(), follow.username(), follow.password())
-                        .maxSlotWalBytes(follow.maxSlotWalSize().toBytes()));
+                        .followAs(followSettings.url(), followSettings.username(), followSettings.password())
+                        .maxSlotWalBytes(followSettings.maxSlotWalSize().toBytes()));
         if (level != Level.SOON_EQUAL) {
-            caches.checkRedis();
+            cachedDatabase.checkRedis();
         }
-        ValueSource one = open.get(source);
-        if (one == null) {
-            one = new JdbcSource(source, caches, hasJta());
-            open.put(source, one);
+        ValueSource valueSource = openSources.get(dataSource);
+        if (valueSource == null) {
+            valueSource = new JdbcSource(dataSource, cachedDatabase, hasJta());
+            openSources.put(dataSource, valueSource);
             beans.registerDependentBean(name, BEAN); // so that its connections are given back in time
         }
-        if (one.canBeAsked() && one instanceof JdbcSource jdbc) {
-            beans.getBeanProvider(ConnectionWatch.class).ifAvailable(watch -> watch.add(jdbc));
+        if (valueSource.supportsServerCheck() && valueSource instanceof JdbcSource jdbc) {
+            beans.getBeanProvider(DataSourceWatcher.class).ifAvailable(watch -> watch.add(jdbc));
         }
-        return one;
+        return valueSource;
     }
 
     private boolean hasJta() {
@@ -101,18 +101,18 @@ final class ValueSources implements AutoCloseable {
                 && beans.getBeanNamesForType(JtaTransactionManager.class, true, false).length > 0;
     }
 
-    private static String refusal(CacheGroup group, String[] known) {
+    private static String missingDataSourceMessage(CacheGroup group, String[] beanNames) {
         String property = group.levelSetting();
-        String wanted = group.settings.dataSource();
-        if (known.length == 0) {
+        String configuredName = group.settings.dataSource();
+        if (beanNames.length == 0) {
             return property + " needs a database, and this application has no DataSource. Add one, such as by"
                     + " spring-boot-starter-jdbc and spring.datasource.url, or use soon-equal";
         }
-        String which = "Say which one its values come from by " + group.property() + ".data-source="
-                + String.join(" or ", known);
-        return wanted == null
-                ? property + ", but there are " + known.length + " DataSources, and none is @Primary. " + which
-                : "There is no DataSource " + wanted + " for the cache " + group.pattern + ". " + which;
+        String advice = "Say which one its values come from by " + group.propertyPrefix() + ".data-source="
+                + String.join(" or ", beanNames);
+        return configuredName == null
+                ? property + ", but there are " + beanNames.length + " DataSources, and none is @Primary. " + advice
+                : "There is no DataSource " + configuredName + " for the cache " + group.pattern + ". " + advice;
     }
 
     private Lockstep lockstep() {
@@ -126,7 +126,7 @@ final class ValueSources implements AutoCloseable {
     @Override
     public synchronized void close() {
         closed = true;
-        open.values().forEach(ValueSource::close);
-        open.clear();
+        openSources.values().forEach(ValueSource::close);
+        openSources.clear();
     }
 }

@@ -13,20 +13,23 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.util.ClassUtils;
 
-/** Shows the loads of a thread which connection they use, and lets them ask it before it goes back to its pool. */
+/**
+ * A JDBC connection proxy that reports its statements to the thread's pending cache loads, and lets them check which server answered before
+ * it returns to the pool.
+ */
 final class WatchedConnection implements InvocationHandler {
 
     private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
         @Override
         protected Class<?>[] computeValue(Class<?> type) {
             return Arrays.stream(ClassUtils.getAllInterfacesForClass(type))
-                    .filter(one -> Modifier.isPublic(one.getModifiers()) && !one.isSealed())
+                    .filter(candidate -> Modifier.isPublic(candidate.getModifiers()) && !candidate.isSealed())
                     .toArray(Class<?>[]::new);
         }
     };
 
-    /** The application must not find a transaction that it did not begin. */
-    private static final Set<String> OF_TRANSACTIONS =
+    /** Before these, a transaction that Lockstep began to pin the load to the primary is ended, so that the application never sees it. */
+    private static final Set<String> TRANSACTION_METHODS =
             Set.of("getAutoCommit", "setAutoCommit", "setReadOnly", "setTransactionIsolation");
 
     private final Connection connection;
@@ -43,14 +46,14 @@ final class WatchedConnection implements InvocationHandler {
         this.source = source;
     }
 
-    static Connection of(Connection connection, JdbcSource source, boolean enlisted) {
+    static Connection wrap(Connection connection, JdbcSource source, boolean enlisted) {
         return proxy(connection, Connection.class, new WatchedConnection(connection, source, enlisted));
     }
 
-    private static <T> T proxy(T target, Class<T> as, InvocationHandler handler) {
+    private static <T> T proxy(T target, Class<T> interfaceType, InvocationHandler handler) {
         Class<?> type = target.getClass();
         Object watched = Proxy.newProxyInstance(type.getClassLoader(), INTERFACES.get(type), handler);
-        return as.isInstance(watched) ? as.cast(watched) : target;
+        return interfaceType.isInstance(watched) ? interfaceType.cast(watched) : target;
     }
 
     @Override
@@ -61,25 +64,25 @@ final class WatchedConnection implements InvocationHandler {
         if (Statement.class.isAssignableFrom(method.getReturnType())) {
             used = true;
             reportSql(arguments);
-            CachedCall.eachLoad(load -> load.uses(source, connection, enlisted));
+            CachedCall.forEachLoad(load -> load.onStatement(source, connection, enlisted));
             if (method.getName().equals("createStatement") && ManualLoad.isPending()) {
-                return watched((Statement)
+                return wrapStatement((Statement)
                         Objects.requireNonNull(AopUtils.invokeJoinpointUsingReflection(connection, method, arguments)));
             }
         } else if (used && method.getName().equals("close")) {
             used = false;
-            CachedCall.eachLoad(load -> load.leaves(connection));
+            CachedCall.forEachLoad(load -> load.onConnectionClosing(connection));
             if (!enlisted) {
-                source.takeBack(connection);
+                source.onConnectionReturned(connection);
             }
-        } else if (OF_TRANSACTIONS.contains(method.getName())) {
-            CachedCall.eachLoad(load -> load.connections.release(connection));
+        } else if (TRANSACTION_METHODS.contains(method.getName())) {
+            CachedCall.forEachLoad(load -> load.connections.release(connection));
         }
         return AopUtils.invokeJoinpointUsingReflection(connection, method, arguments);
     }
 
     /** A plain statement gets its SQL later. */
-    private static Statement watched(Statement statement) {
+    private static Statement wrapStatement(Statement statement) {
         return proxy(statement, Statement.class, (proxy, method, arguments) -> {
             if (method.getName().equals("equals")) {
                 return proxy == arguments[0];

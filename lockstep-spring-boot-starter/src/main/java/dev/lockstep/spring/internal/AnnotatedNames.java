@@ -20,8 +20,8 @@ public final class AnnotatedNames {
     private AnnotatedNames() {}
 
     /** The operations of the beans that exist now, by cache name. */
-    public static Map<String, List<CacheOperation>> in(ConfigurableListableBeanFactory beans) {
-        Map<String, List<CacheOperation>> names = new TreeMap<>();
+    public static Map<String, List<CacheOperation>> findOperations(ConfigurableListableBeanFactory beans) {
+        Map<String, List<CacheOperation>> operationsByCache = new TreeMap<>();
         CacheOperationSource annotations =
                 beans.getBeanProvider(CacheOperationSource.class).getIfUnique();
         for (String bean : beans.getSingletonNames()) {
@@ -30,24 +30,25 @@ public final class AnnotatedNames {
                 types.add(AopUtils.getTargetClass(proxy));
                 for (Class<?> type : types) {
                     for (Method method : ReflectionUtils.getAllDeclaredMethods(type)) {
-                        Collection<CacheOperation> found = annotations.getCacheOperations(method, type);
-                        if (found != null) {
-                            found.forEach(operation -> operation
+                        Collection<CacheOperation> operations = annotations.getCacheOperations(method, type);
+                        if (operations != null) {
+                            operations.forEach(operation -> operation
                                     .getCacheNames()
-                                    .forEach(name -> names.computeIfAbsent(name, any -> new ArrayList<>())
+                                    .forEach(name -> operationsByCache
+                                            .computeIfAbsent(name, any -> new ArrayList<>())
                                             .add(operation)));
                         }
                     }
                 }
             }
         }
-        return names;
+        return operationsByCache;
     }
 
-    /** The caches that some annotation reads. */
-    public static List<String> read(Map<String, List<CacheOperation>> operations) {
+    /** The caches that a {@code @Cacheable} names. */
+    public static List<String> cacheableNames(Map<String, List<CacheOperation>> operations) {
         return operations.entrySet().stream()
-                .filter(one -> one.getValue().stream().anyMatch(CacheableOperation.class::isInstance))
+                .filter(entry -> entry.getValue().stream().anyMatch(CacheableOperation.class::isInstance))
                 .map(Map.Entry::getKey)
                 .toList();
     }

@@ -7,14 +7,14 @@ import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 
 /**
- * A cache as its manager has created it.
+ * Describes a Spring cache as its manager created it, so that a database cache (one kept consistent with a database) can replace it.
  *
- * @param writer one of Spring's, which uses Redis keys as they are
- * @param probe of the application's own writer; null if it has none
- * @param ordinary what the application would get if this were no database cache
+ * @param writer a standard Spring writer, which does not rewrite Redis keys
+ * @param probe inspects the application's custom writer; null if there is none
+ * @param ordinaryCache the cache that the application would otherwise get
  * @param evictor the same without a near cache
- * @param manager the name of the manager's bean
- * @param client of the manager's servers
+ * @param managerName the manager's bean name
+ * @param client the client of the manager's connection factory
  * @param isAutoConfigured whether the manager is Spring Boot's
  */
 public record CacheDefinition(
@@ -22,9 +22,9 @@ public record CacheDefinition(
         RedisCacheConfiguration configuration,
         RedisCacheWriter writer,
         @Nullable WriterProbe probe,
-        Supplier<DeferredEvictions> ordinary,
+        Supplier<DeferredEvictions> ordinaryCache,
         DeferredEvictions evictor,
-        String manager,
+        String managerName,
         Lockstep client,
         boolean isTransactionAware,
         boolean isAutoConfigured) {}

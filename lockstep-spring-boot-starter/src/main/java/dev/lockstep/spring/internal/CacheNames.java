@@ -49,7 +49,7 @@ public final class CacheNames {
     }
 
     /** The name or pattern that applies to the caches of another group's pattern as a whole. */
-    public @Nullable String matchAll(String pattern, boolean ignoreOptions) {
+    public @Nullable String matchPattern(String pattern, boolean ignoreOptions) {
         String match = match(pattern, ignoreOptions);
         return match != null ? match : match(stem(pattern), ignoreOptions);
     }
@@ -69,7 +69,7 @@ public final class CacheNames {
                 .orElseThrow();
     }
 
-    /** As it is written in a properties file. */
+    /** The property name for a pattern, as it is written in a properties file. */
     public static String property(String group, String pattern) {
         return group + "." + (pattern.matches("[\\w-]+") ? pattern : "[" + pattern.replace(":", "\\:") + "]");
     }

@@ -2,7 +2,7 @@ package dev.lockstep.spring.internal;
 
 import org.springframework.cache.Cache;
 
-/** Creates the database caches. It is a bean only if properties ask for some. */
+/** Creates the Spring caches that are kept consistent with a database. The bean exists only if {@code lockstep.cache.*} configures some. */
 public interface DatabaseCacheFactory {
 
     CacheNames names();

@@ -7,7 +7,7 @@ import org.springframework.cache.Cache;
 public interface DeferredEvictions extends Cache {
 
     /**
-     * Equal for equal keys, so that a transaction can run repeated evictions once.
+     * Returns the eviction to run later. Results for equal keys are equal, so that a transaction can deduplicate them.
      *
      * @param key null for all entries under the caller's prefix
      */

@@ -25,7 +25,7 @@ public final class Delegates {
 
     /** The objects of a type among {@code root} and those that it reaches through objects of the {@code via} types. */
     public static <T> List<T> find(Object root, Class<T> type, Class<?>... via) {
-        Predicate<@Nullable Object> isVia = value -> Stream.of(via).anyMatch(one -> one.isInstance(value));
+        Predicate<@Nullable Object> isVia = value -> Stream.of(via).anyMatch(viaType -> viaType.isInstance(value));
         List<Object> reached = new ArrayList<>(List.of(root));
         Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());
         seen.add(root);

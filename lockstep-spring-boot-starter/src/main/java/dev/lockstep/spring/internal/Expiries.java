@@ -14,7 +14,7 @@ public final class Expiries {
         return expiry == null || expiry.isNegative() ? Duration.ZERO : expiry;
     }
 
-    /** With {@code sync = true}, Spring asks before the load, without the value. Neither answer may be exceeded. */
+    /** With {@code sync = true}, Spring computes the expiry before the load, without the value. Returns the shorter of both results. */
     public static Duration ofSynchronizedLoad(RedisCache cache, Object key, @Nullable Object value) {
         Duration withValue = of(cache, key, value);
         Duration withoutValue;

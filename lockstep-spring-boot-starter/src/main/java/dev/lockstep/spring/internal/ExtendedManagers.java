@@ -7,7 +7,10 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheOperation;
 
-/** What database caches need to know of the application's cache managers. */
+/**
+ * Gives database caches access to the application's <em>extended</em> cache managers: the Redis cache managers whose caches Lockstep
+ * replaces by its own.
+ */
 public interface ExtendedManagers {
 
     /** Why Lockstep has extended no manager; null if it has. All but {@link #operations} and {@link #managerOf} need one. */

@@ -12,7 +12,7 @@ import org.springframework.cache.support.NullValue;
 /** Recognizes immutable types: simple values, enums, and records of nothing else. */
 public final class ImmutableTypes {
 
-    private static final Set<Class<?>> KNOWN = Set.of(
+    private static final Set<Class<?>> IMMUTABLE_CLASSES = Set.of(
             String.class,
             Boolean.class,
             Character.class,
@@ -28,33 +28,33 @@ public final class ImmutableTypes {
             URI.class,
             NullValue.class);
 
-    private static final ClassValue<Boolean> ANSWERS = new ClassValue<>() {
+    private static final ClassValue<Boolean> RESULTS = new ClassValue<>() {
         @Override
         protected Boolean computeValue(Class<?> type) {
-            return find(type, new HashSet<>());
+            return check(type, new HashSet<>());
         }
     };
 
     private ImmutableTypes() {}
 
-    public static boolean is(Class<?> type) {
-        return ANSWERS.get(type);
+    public static boolean isImmutable(Class<?> type) {
+        return RESULTS.get(type);
     }
 
-    /** @param above records whose components are being looked at */
-    private static boolean find(Class<?> type, Set<Class<?>> above) {
+    /** @param visited the types seen so far, which ends recursion */
+    private static boolean check(Class<?> type, Set<Class<?>> visited) {
         if (type.isPrimitive()
                 || type.isEnum()
-                || KNOWN.contains(type)
+                || IMMUTABLE_CLASSES.contains(type)
                 || type.getPackageName().equals("java.time")
-                || !above.add(type)) {
+                || !visited.add(type)) {
             return true;
         }
         if (!type.isRecord()) {
             return false;
         }
         for (RecordComponent component : type.getRecordComponents()) {
-            if (!find(component.getType(), above)) {
+            if (!check(component.getType(), visited)) {
                 return false;
             }
         }

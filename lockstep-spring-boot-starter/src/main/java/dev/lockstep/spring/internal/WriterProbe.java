@@ -16,16 +16,16 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
  */
 public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factory, String cacheName) {
 
-    private static final ThreadLocal<@Nullable Stub> ACTIVE = new ThreadLocal<>();
+    private static final ThreadLocal<@Nullable Stub> ACTIVE_STUB = new ThreadLocal<>();
     private static final byte[] SAMPLE = "lockstep-probe".getBytes(StandardCharsets.UTF_8);
 
     /** What a connection factory must return on this thread; null unless a probe is running. */
-    public static @Nullable RedisConnection connection(RedisConnectionFactory asked) {
-        Stub stub = ACTIVE.get();
-        if (stub != null && stub.factory != asked) {
+    public static @Nullable RedisConnection stubConnection(RedisConnectionFactory requester) {
+        Stub stub = ACTIVE_STUB.get();
+        if (stub != null && stub.factory != requester) {
             throw new Abort();
         }
-        return stub == null ? null : stub.as(RedisConnection.class);
+        return stub == null ? null : stub.proxyAs(RedisConnection.class);
     }
 
     /** The Redis key that the writer would GET for the calling thread; null if it reads in another way. */
@@ -51,14 +51,14 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
     }
 
     private byte @Nullable [] get(byte[] key, Stub stub) {
-        Stub outer = ACTIVE.get();
-        ACTIVE.set(stub);
+        Stub outer = ACTIVE_STUB.get();
+        ACTIVE_STUB.set(stub);
         try {
             return writer.get(cacheName, key);
         } catch (Abort e) {
             return null;
         } finally {
-            ACTIVE.set(outer);
+            ACTIVE_STUB.set(outer);
         }
     }
 
@@ -83,14 +83,14 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
             this.reply = reply;
         }
 
-        <T> T as(Class<T> type) {
+        <T> T proxyAs(Class<T> type) {
             return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, this));
         }
 
         @Override
         public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) {
             return switch (method.getName()) {
-                case "commands", "stringCommands", "keyCommands" -> as(method.getReturnType());
+                case "commands", "stringCommands", "keyCommands" -> proxyAs(method.getReturnType());
                 case "exists", "isPipelined", "isQueueing", "isClosed", "equals" -> false;
                 case "close" -> null;
                 case "get" -> {

@@ -123,13 +123,13 @@ class EmptyingIT {
                 fill(application, "other::", 19);
                 fill(application, "prices::", 1);
                 LockstepCache prices = (LockstepCache) cache(application, "prices");
-                BooleanSupplier removal = prices.removal(prices.scope());
+                BooleanSupplier removal = prices.incrementalRemoval(prices.scope());
                 for (int i = 0; i < 15; i++) {
                     assertThat(removal.getAsBoolean()).isFalse();
                 }
                 server.pause();
-                assertThatThrownBy(removal::getAsBoolean).matches(Outages::isOutage);
-                assertThatThrownBy(removal::getAsBoolean).matches(Outages::isOutage);
+                assertThatThrownBy(removal::getAsBoolean).matches(OutageTracker::isOutage);
+                assertThatThrownBy(removal::getAsBoolean).matches(OutageTracker::isOutage);
                 server.resume();
                 await().atMost(SOON).ignoreExceptions().until(removal::getAsBoolean);
                 assertThat(redis(application).dbsize()).isEqualTo(19_000);
@@ -147,7 +147,7 @@ class EmptyingIT {
                         .until(() -> servers.replicas().stream()
                                 .allMatch(replica -> "10000".equals("" + replica.command("DBSIZE"))));
                 LockstepCache prices = (LockstepCache) cache(application, "prices");
-                BooleanSupplier removal = prices.removal(prices.scope());
+                BooleanSupplier removal = prices.incrementalRemoval(prices.scope());
                 assertThat(removal.getAsBoolean()).isFalse();
                 servers.primary().kill();
                 await().atMost(SOON).ignoreExceptions().until(removal::getAsBoolean);

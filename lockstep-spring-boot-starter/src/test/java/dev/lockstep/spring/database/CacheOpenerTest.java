@@ -21,8 +21,8 @@ class CacheOpenerTest {
         });
 
         assertThatRuntimeException().isThrownBy(cache::get);
-        assertThat(cache.following()).endsWith("its database was away");
+        assertThat(cache.describeFollowStatus()).endsWith("its database was away");
         assertThatRuntimeException().isThrownBy(cache::get);
-        assertThat(cache.following()).endsWith("its calls fail: no publication");
+        assertThat(cache.describeFollowStatus()).endsWith("its calls fail: no publication");
     }
 }

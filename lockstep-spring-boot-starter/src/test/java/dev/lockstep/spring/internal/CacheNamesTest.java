@@ -67,7 +67,7 @@ class CacheNamesTest {
                         .bind(
                                 "lockstep",
                                 Bindable.of(LockstepCacheProperties.class),
-                                new ForeignVariables(BindHandler.DEFAULT)))
+                                new ForeignVariableBindHandler(BindHandler.DEFAULT)))
                 .rootCause()
                 .hasMessageContaining("[role\\:*]");
     }

@@ -20,7 +20,7 @@ import org.springframework.test.context.TestContextAnnotationUtils;
 /** Starts the servers of a {@link WithLocalRedis} before the application's context. Equal customizers share a context. */
 record LocalRedisCustomizer(Kind kind) implements ContextCustomizer {
 
-    private static final String BEAN = "localRedis";
+    private static final String BEAN_NAME = "localRedis";
 
     @Override
     public void customizeContext(ConfigurableApplicationContext context, MergedContextConfiguration merged) {
@@ -30,9 +30,9 @@ record LocalRedisCustomizer(Kind kind) implements ContextCustomizer {
             case CLUSTER -> LocalRedis.cluster().start();
         };
         DefaultListableBeanFactory beans = (DefaultListableBeanFactory) context.getBeanFactory();
-        beans.registerSingleton(BEAN, servers);
-        beans.registerDisposableBean(BEAN, servers::close); // registered first, so closed last
-        context.getEnvironment().getPropertySources().addFirst(new MapPropertySource(BEAN, properties(servers)));
+        beans.registerSingleton(BEAN_NAME, servers);
+        beans.registerDisposableBean(BEAN_NAME, servers::close); // registered first, so closed last
+        context.getEnvironment().getPropertySources().addFirst(new MapPropertySource(BEAN_NAME, properties(servers)));
     }
 
     private Map<String, Object> properties(LocalDeployment servers) {
@@ -62,9 +62,10 @@ record LocalRedisCustomizer(Kind kind) implements ContextCustomizer {
 
         @Override
         public @Nullable ContextCustomizer createContextCustomizer(
-                Class<?> test, List<ContextConfigurationAttributes> attributes) {
-            WithLocalRedis wanted = TestContextAnnotationUtils.findMergedAnnotation(test, WithLocalRedis.class);
-            return wanted == null ? null : new LocalRedisCustomizer(wanted.value());
+                Class<?> testClass, List<ContextConfigurationAttributes> attributes) {
+            WithLocalRedis annotation =
+                    TestContextAnnotationUtils.findMergedAnnotation(testClass, WithLocalRedis.class);
+            return annotation == null ? null : new LocalRedisCustomizer(annotation.value());
         }
     }
 }

@@ -4,7 +4,10 @@ import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.SipHash;
 import java.util.BitSet;
 
-/** Locates roughly where two large values differ, by summing their elements in buckets by name. Not thread-safe. */
+/**
+ * Locates roughly where two large values differ. It keeps one digest per bucket, and assigns each element to a bucket by the hash of its
+ * name (field, member or index). Not thread-safe.
+ */
 final class Buckets implements ElementSink {
 
     private static final int COUNT = 4096;
@@ -12,7 +15,7 @@ final class Buckets implements ElementSink {
     private final ValueDigest[] buckets = new ValueDigest[COUNT];
 
     Buckets(HashKey key) {
-        SipHash hash = key.hash();
+        SipHash hash = key.newHasher();
         for (int i = 0; i < COUNT; i++) {
             buckets[i] = new ValueDigest(hash);
         }
@@ -24,13 +27,13 @@ final class Buckets implements ElementSink {
         return all;
     }
 
-    static int of(long nameLow) {
+    static int bucketOf(long nameLow) {
         return (int) (nameLow & COUNT - 1);
     }
 
     @Override
     public void add(Part part, long nameHigh, long nameLow, long bodyHigh, long bodyLow) {
-        buckets[of(nameLow)].add(part, nameHigh, nameLow, bodyHigh, bodyLow);
+        buckets[bucketOf(nameLow)].add(part, nameHigh, nameLow, bodyHigh, bodyLow);
     }
 
     /** The buckets whose elements differ. */

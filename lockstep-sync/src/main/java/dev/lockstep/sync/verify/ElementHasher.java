@@ -4,20 +4,23 @@ import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.SipHash;
 import java.nio.ByteBuffer;
 
-/** Hashes the names and bodies of elements as they arrive, each in one or more pieces. Not thread-safe. */
+/**
+ * Hashes the elements of a value as they arrive, each in one or more pieces. An element has a name (field, member or position) and a body
+ * (value, score or bytes). Not thread-safe.
+ */
 final class ElementHasher {
 
     private final SipHash name;
     private final SipHash body;
-    private final ElementSink elements;
+    private final ElementSink sink;
     private boolean positioned;
     private long position;
     private long bytes;
 
-    ElementHasher(HashKey key, ElementSink elements) {
-        this.name = key.hash();
-        this.body = key.hash();
-        this.elements = elements;
+    ElementHasher(HashKey key, ElementSink sink) {
+        this.name = key.newHasher();
+        this.body = key.newHasher();
+        this.sink = sink;
     }
 
     ElementHasher name(ByteBuffer piece) {
@@ -27,10 +30,10 @@ final class ElementHasher {
         return this;
     }
 
-    /** The element's place, which is its whole name. */
-    ElementHasher position(long place) {
+    /** Uses the element's position as its name. */
+    ElementHasher position(long index) {
         positioned = true;
-        position = place;
+        position = index;
         return this;
     }
 
@@ -51,8 +54,8 @@ final class ElementHasher {
         return bytes;
     }
 
-    void delivered(long times) {
-        elements.delivered(times);
+    void setDeliveryCount(long count) {
+        sink.setDeliveryCount(count);
     }
 
     /** Completes the element, and passes it on. */
@@ -61,7 +64,7 @@ final class ElementHasher {
             name.finish();
         }
         body.finish();
-        elements.add(part, positioned ? 0 : name.high(), positioned ? position : name.low(), body.high(), body.low());
+        sink.add(part, positioned ? 0 : name.high(), positioned ? position : name.low(), body.high(), body.low());
         name.reset();
         body.reset();
         positioned = false;

@@ -11,6 +11,6 @@ interface ElementSink {
     /** An element whose name is the hash {@code (nameHigh, nameLow)}; a position is {@code (0, position)}. */
     void add(Part part, long nameHigh, long nameLow, long bodyHigh, long bodyLow);
 
-    /** The pending entry that was added last was delivered so often. */
-    default void delivered(long times) {}
+    /** Sets the delivery count of the stream's pending entry that was added last. */
+    default void setDeliveryCount(long count) {}
 }

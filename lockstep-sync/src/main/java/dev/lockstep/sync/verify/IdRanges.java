@@ -5,7 +5,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The ranges of a stream's IDs that are still to be read, of its entries or of a group's pending ones. Not thread-safe. */
+/**
+ * Plans the pages in which a Redis stream's entries, or a group's pending entries, are read: it tracks the ID ranges that are still unread.
+ * Not thread-safe.
+ */
 final class IdRanges {
     /* A page begins where the one before has ended, which only its reply tells. But ranges that do not overlap can be read side by side.
      * So after the first page the rest is cut into ranges of about a page, and a range that fills a page is continued, or cut again. All bounds
@@ -23,15 +26,16 @@ final class IdRanges {
     record Range(BigInteger from, BigInteger to, BigInteger pageWidth) {
 
         String start() {
-            return from.signum() == 0 ? "-" : text(from);
+            return from.signum() == 0 ? "-" : formatId(from);
         }
 
         String end() {
-            return to.equals(HIGHEST) ? "+" : text(to);
+            return to.equals(HIGHEST) ? "+" : formatId(to);
         }
     }
 
-    private final List<Range> open = new ArrayList<>(List.of(new Range(BigInteger.ZERO, HIGHEST, BigInteger.ZERO)));
+    private final List<Range> unreadRanges =
+            new ArrayList<>(List.of(new Range(BigInteger.ZERO, HIGHEST, BigInteger.ZERO)));
     private @Nullable String newest;
 
     /** Notes the highest ID that is expected. Higher ones are read too, but their range is not cut. */
@@ -41,9 +45,9 @@ final class IdRanges {
 
     /** Notes that a range has filled a page, with the IDs from the first to the last. */
     void continueAfter(Range range, String first, String last) {
-        BigInteger end = number(last);
+        BigInteger end = parseId(last);
         if (end.compareTo(range.to()) < 0) {
-            open.add(new Range(end.add(BigInteger.ONE), range.to(), end.subtract(number(first))));
+            unreadRanges.add(new Range(end.add(BigInteger.ONE), range.to(), end.subtract(parseId(first))));
         }
     }
 
@@ -51,24 +55,24 @@ final class IdRanges {
      * The ranges to ask for, a page of each; none if all is read.
      *
      * @param pagesLeft about how many pages are unread
-     * @param most how many ranges may be asked for
+     * @param maxRanges how many ranges may be asked for
      */
-    List<Range> take(long pagesLeft, int most) {
-        List<Range> first = open.subList(0, Math.min(most, open.size()));
+    List<Range> take(long pagesLeft, int maxRanges) {
+        List<Range> first = unreadRanges.subList(0, Math.min(maxRanges, unreadRanges.size()));
         // Ranges of half a page seldom need another round.
-        int pieces = (int) Math.max(1, Math.min(most, 2 * pagesLeft) / Math.max(1, first.size()));
+        int pieces = (int) Math.max(1, Math.min(maxRanges, 2 * pagesLeft) / Math.max(1, first.size()));
         List<Range> taken = new ArrayList<>();
-        first.forEach(range -> cut(range, pieces, taken));
+        first.forEach(range -> split(range, pieces, taken));
         first.clear();
         return taken;
     }
 
-    private void cut(Range range, int pieces, List<Range> into) {
+    private void split(Range range, int pieces, List<Range> into) {
         BigInteger from = range.from();
         if (pieces > 1 && newest != null) {
             // If the IDs have a long gap, equal pieces would all but one lie in it.
             BigInteger width = range.to()
-                    .min(number(newest))
+                    .min(parseId(newest))
                     .subtract(from)
                     .divide(BigInteger.valueOf(pieces))
                     .min(range.pageWidth());
@@ -80,14 +84,14 @@ final class IdRanges {
         into.add(new Range(from, range.to(), BigInteger.ZERO));
     }
 
-    static BigInteger number(String id) {
+    static BigInteger parseId(String id) {
         int dash = id.indexOf('-');
         return new BigInteger(id.substring(0, dash))
                 .shiftLeft(SEQUENCE_BITS)
                 .add(new BigInteger(id.substring(dash + 1)));
     }
 
-    private static String text(BigInteger id) {
+    private static String formatId(BigInteger id) {
         return id.shiftRight(SEQUENCE_BITS) + "-" + Long.toUnsignedString(id.longValue());
     }
 }

@@ -1,8 +1,8 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.RateLimiter;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
@@ -15,7 +15,10 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.stream.Collectors;
 
-/** Passes the keys in some slots of one database of one side to several threads, batch by batch, while slots may move. */
+/**
+ * Scans the keys in some slots of one database of the source or the target, and passes them in batches to worker threads. Slots may migrate
+ * meanwhile.
+ */
 final class KeyScan {
     /* Each SCAN covers one server. Both miss a key that moves from a server not yet scanned that far to one already scanned. So the
      * slots that have moved since the beginning, or are moving, are scanned again until a pass sees no move. */
@@ -25,8 +28,8 @@ final class KeyScan {
     private final Side side;
     private final int database;
     private final KeyFilter filter;
-    private final BitSet wanted;
-    private final Duration patience;
+    private final BitSet wantedSlots;
+    private final Duration rescanTimeout;
     private final RateLimiter rate;
     private final ExecutorService threads;
 
@@ -34,15 +37,15 @@ final class KeyScan {
             Side side,
             int database,
             KeyFilter filter,
-            BitSet wanted,
-            Duration patience,
+            BitSet wantedSlots,
+            Duration rescanTimeout,
             RateLimiter rate,
             ExecutorService threads) {
         this.side = side;
         this.database = database;
         this.filter = filter;
-        this.wanted = wanted;
-        this.patience = patience;
+        this.wantedSlots = wantedSlots;
+        this.rescanTimeout = rescanTimeout;
         this.rate = rate;
         this.threads = threads;
     }
@@ -50,33 +53,34 @@ final class KeyScan {
     /**
      * Scans all keys. Returns the slots in which keys may have been missed, usually none.
      *
-     * @param distance of the servers that the work reads
+     * @param roundTripTime to the servers that the work reads
      */
-    BitSet run(Distance distance, Batches.Work work) throws InterruptedException {
-        if (!side.has(database)) {
+    BitSet run(RoundTripTime roundTripTime, BatchExecutor.Work work) throws InterruptedException {
+        if (!side.hasDatabase(database)) {
             return new BitSet();
         }
-        SideFacts facts = new SideFacts(side);
-        Batches batches = new Batches(threads, distance, side.shards().size());
+        SideInspector facts = new SideInspector(side);
+        BatchExecutor batches =
+                new BatchExecutor(threads, roundTripTime, side.shards().size());
         String[] owners = side.owners();
-        List<String> scanned = facts.shardsWith(wanted);
-        scan(scanned, wanted, batches, work);
-        long since = side.clock().getAsLong();
+        List<String> scanned = facts.shardsWith(wantedSlots);
+        scan(scanned, wantedSlots, batches, work);
+        long startNanos = side.nanoClock().getAsLong();
         while (true) {
-            String[] now = side.owners();
+            String[] currentOwners = side.owners();
             BitSet moved = facts.movingSlots();
             for (int slot = 0; slot < KeySlot.COUNT; slot++) {
-                if (!Objects.equals(owners[slot], now[slot])) {
+                if (!Objects.equals(owners[slot], currentOwners[slot])) {
                     moved.set(slot);
                 }
             }
-            moved.and(wanted);
+            moved.and(wantedSlots);
             if (moved.isEmpty()
-                    && wanted.cardinality() < KeySlot.COUNT
-                    && !scanned.containsAll(facts.shardsWith(wanted))) {
-                moved.or(wanted); // the topology does not show yet which of them have moved
+                    && wantedSlots.cardinality() < KeySlot.COUNT
+                    && !scanned.containsAll(facts.shardsWith(wantedSlots))) {
+                moved.or(wantedSlots); // the topology does not show yet which of them have moved
             }
-            if (moved.isEmpty() || side.clock().getAsLong() - since > patience.toNanos()) {
+            if (moved.isEmpty() || side.nanoClock().getAsLong() - startNanos > rescanTimeout.toNanos()) {
                 return moved;
             }
             Thread.sleep(PAUSE_MILLIS);
@@ -86,12 +90,12 @@ final class KeyScan {
         }
     }
 
-    private void scan(List<String> shards, BitSet slots, Batches batches, Batches.Work work)
+    private void scan(List<String> shards, BitSet slots, BatchExecutor batches, BatchExecutor.Work work)
             throws InterruptedException {
         List<Future<?>> scans = new ArrayList<>();
         for (String shard : shards) {
             scans.add(threads.submit(() -> {
-                scan(new ShardScan(side, shard, database, filter.match()), slots, batches, work);
+                scan(new ShardScan(side, shard, database, filter.scanPattern()), slots, batches, work);
                 return null;
             }));
         }
@@ -105,21 +109,22 @@ final class KeyScan {
         batches.await();
     }
 
-    private void scan(ShardScan scan, BitSet slots, Batches batches, Batches.Work work) throws InterruptedException {
+    private void scan(ShardScan scan, BitSet slots, BatchExecutor batches, BatchExecutor.Work work)
+            throws InterruptedException {
         boolean all = slots.cardinality() == KeySlot.COUNT;
         for (List<byte[]> keys = scan.next(); keys != null; keys = scan.next()) {
             List<byte[]> page = keys.stream()
-                    .filter(key -> filter.takes(key) && (all || slots.get(KeySlot.of(key))))
+                    .filter(key -> filter.selectsUserKey(key) && (all || slots.get(KeySlot.of(key))))
                     .toList();
-            for (List<byte[]> batch : Batches.cut(page)) {
-                rate.take(batch.size());
-                batches.begin(batch, work);
+            for (List<byte[]> batch : BatchExecutor.split(page)) {
+                rate.acquire(batch.size());
+                batches.submit(batch, work);
             }
         }
     }
 
     /** Slots as ranges, as text for the user. */
-    static String text(BitSet slots) {
+    static String formatSlots(BitSet slots) {
         return SlotRange.of(slots).stream().map(SlotRange::brief).collect(Collectors.joining(", "));
     }
 }

@@ -8,11 +8,12 @@ import java.util.Set;
  *
  * @param type as the server names it; {@code none} if there is no such key
  * @param content the digest of its value
- * @param readAt what the server's clock said in milliseconds
- * @param steady whether it could be read as a whole: false if it kept changing its type or its node meanwhile
+ * @param readAtMillis what the server's clock said in milliseconds
+ * @param isComplete whether it could be read as a whole: false if it kept changing its type or its node meanwhile
  * @param size about how large its value is
  */
-record KeyState(String type, Expiry expiry, ValueDigest content, long readAt, boolean steady, Size size) {
+record KeyState(
+        String type, Expiry expiry, ValueDigest content, long readAtMillis, boolean isComplete, ContentSize size) {
 
     static final String NONE = "none";
 
@@ -22,7 +23,9 @@ record KeyState(String type, Expiry expiry, ValueDigest content, long readAt, bo
 
     /** Whether these readings fail to show that the two sides of a key are equal. */
     static boolean mayDiffer(KeyState source, KeyState target) {
-        return !source.steady || !target.steady || !differences(source, target).isEmpty();
+        return !source.isComplete
+                || !target.isComplete
+                || !differences(source, target).isEmpty();
     }
 
     /** Whether the only difference is that the key expires slightly later in the target. */
@@ -35,14 +38,14 @@ record KeyState(String type, Expiry expiry, ValueDigest content, long readAt, bo
     static Set<Difference.Kind> differences(KeyState source, KeyState target) {
         EnumSet<Difference.Kind> kinds = EnumSet.noneOf(Difference.Kind.class);
         if (source.isAbsent() || target.isAbsent()) {
-            KeyState left = source.isAbsent() ? target : source;
-            KeyState gone = source.isAbsent() ? source : target;
-            if (!left.isAbsent() && !left.expiry.passed(gone.readAt)) {
+            KeyState present = source.isAbsent() ? target : source;
+            KeyState absent = source.isAbsent() ? source : target;
+            if (!present.isAbsent() && !present.expiry.hasPassed(absent.readAtMillis)) {
                 kinds.add(source.isAbsent() ? Difference.Kind.EXTRA : Difference.Kind.MISSING);
             }
             return kinds;
         }
-        if (!source.expiry.agrees(target.expiry)) {
+        if (!source.expiry.overlaps(target.expiry)) {
             kinds.add(Difference.Kind.EXPIRY);
         }
         if (!source.type.equals(target.type)) {
@@ -66,11 +69,11 @@ record KeyState(String type, Expiry expiry, ValueDigest content, long readAt, bo
         if (!source.sameAs(target, Part.COUNTED)) {
             kinds.add(Difference.Kind.READ_COUNT); // replicas of a 7.0 server forget it
         }
-        if (source.readers().hasEachConsumerOf(target.readers())) {
+        if (source.consumers().hasEachConsumerOf(target.consumers())) {
             // If a missing consumer has pending entries, PENDING reports them.
             kinds.add(Difference.Kind.CONSUMER);
         }
-        if (source.sameAs(target, Part.OWNER) && source.readers().hasEachDeliveryOf(target.readers())) {
+        if (source.sameAs(target, Part.OWNER) && source.consumers().hasEachDeliveryOf(target.consumers())) {
             kinds.add(Difference.Kind.PENDING); // a consumer has read its own pending entries again
         }
         return kinds;
@@ -78,10 +81,10 @@ record KeyState(String type, Expiry expiry, ValueDigest content, long readAt, bo
 
     /** Whether nothing seems to have happened to the key between the two readings of one side. */
     boolean sameAs(KeyState earlier) {
-        return steady
-                && earlier.steady
+        return isComplete
+                && earlier.isComplete
                 && type.equals(earlier.type)
-                && expiry.agrees(earlier.expiry)
+                && expiry.overlaps(earlier.expiry)
                 && content.sameAs(earlier.content);
     }
 }

@@ -7,56 +7,59 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** Has the copy mend the keys that differ only because they expire a little later in the target. One thread at a time may call it. */
+/**
+ * During the comparison before a cut-over, has the running copy repair keys that differ only because they expire slightly later in the
+ * target. One thread at a time may call it.
+ */
 final class LateExpiries {
     /* MIGRATE passes on the time that a key has left, so a resharding of the target leaves such keys, and the copy cannot see that. A key
      * whose TTL is renewed between the readings of the two sides looks the same, but only once. */
 
-    private final Consumer<DatabaseKey> copyAgain;
+    private final Consumer<DatabaseKey> requestRepair;
     /** When each of them expired at the source, at its last reading. */
-    private final Map<DatabaseKey, Expiry> late = new HashMap<>();
+    private final Map<DatabaseKey, Expiry> sourceExpiryByKey = new HashMap<>();
 
-    private int asked;
-    private boolean wasAskedToWait;
-    private int fewest = Integer.MAX_VALUE;
-    private long fewestAt;
+    private int requestedCount;
+    private boolean hasCheckedBefore;
+    private int minRequestedCount = Integer.MAX_VALUE;
+    private long lastProgressNanos;
 
-    LateExpiries(Consumer<DatabaseKey> copyAgain) {
-        this.copyAgain = copyAgain;
+    LateExpiries(Consumer<DatabaseKey> requestRepair) {
+        this.requestRepair = requestRepair;
     }
 
-    /** @param found those of the keys that were late, with the source's time */
-    void read(Set<DatabaseKey> keys, Map<DatabaseKey, Expiry> found) {
-        asked = 0;
-        found.forEach((key, expiry) -> {
-            Expiry before = late.get(key);
-            if (before != null && before.agrees(expiry)) {
-                copyAgain.accept(key);
-                asked++;
+    /** @param lateKeys those of the keys that were late, with the source's time */
+    void onKeysRead(Set<DatabaseKey> keys, Map<DatabaseKey, Expiry> lateKeys) {
+        requestedCount = 0;
+        lateKeys.forEach((key, expiry) -> {
+            Expiry before = sourceExpiryByKey.get(key);
+            if (before != null && before.overlaps(expiry)) {
+                requestRepair.accept(key);
+                requestedCount++;
             }
         });
-        late.keySet().removeIf(keys::contains);
-        late.putAll(found);
+        sourceExpiryByKey.keySet().removeIf(keys::contains);
+        sourceExpiryByKey.putAll(lateKeys);
     }
 
-    /** How many keys the last reading has asked the copy for. */
-    int asked() {
-        return asked;
+    /** For how many keys the last reading has requested a repair. */
+    int requestedCount() {
+        return requestedCount;
     }
 
     /**
      * Whether another reading may find fewer of them.
      *
-     * @param now monotonic nanoseconds
-     * @param patience how long the copy may take for the next key
+     * @param nowNanos monotonic nanoseconds
+     * @param progressTimeout how long the copy may take for the next key
      */
-    boolean areWorthWaitingFor(long now, Duration patience) {
-        boolean mayNeedSecondReading = !wasAskedToWait && !late.isEmpty();
-        wasAskedToWait = true;
-        if (asked > 0 && asked < fewest) {
-            fewest = asked;
-            fewestAt = now;
+    boolean shouldWaitForRepairs(long nowNanos, Duration progressTimeout) {
+        boolean mayNeedSecondReading = !hasCheckedBefore && !sourceExpiryByKey.isEmpty();
+        hasCheckedBefore = true;
+        if (requestedCount > 0 && requestedCount < minRequestedCount) {
+            minRequestedCount = requestedCount;
+            lastProgressNanos = nowNanos;
         }
-        return asked > 0 ? now - fewestAt < patience.toNanos() : mayNeedSecondReading;
+        return requestedCount > 0 ? nowNanos - lastProgressNanos < progressTimeout.toNanos() : mayNeedSecondReading;
     }
 }

@@ -1,12 +1,12 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.sink.EarlyProof;
-import dev.lockstep.sync.internal.sink.KeysToCopyAgain;
-import dev.lockstep.sync.internal.sink.TouchedKeys;
-import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.sink.IncrementalProof;
+import dev.lockstep.sync.internal.sink.KeyChangeNotifier;
+import dev.lockstep.sync.internal.sink.RepairRequests;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -23,135 +23,139 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A comparison that stays up to date while both sides change, because it compares each changed key again. */
-final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listener {
-    /* Each key that the source's stream or the target reports as changed gets a mark. A round removes the mark before it reads the key,
-     * and sets it again if the sides differ. So a key without a mark was found equal after its last reported change. The copy lags, so a
-     * key that differs gets its verdict only in the pause. */
+/**
+ * The comparison before a cut-over (the switch of the application to the target). It stays up to date while both sides change, by comparing
+ * each changed key again, so that writes are paused only for the last few.
+ */
+final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNotifier.Listener {
+    /* Each key that the source's stream or the target reports as changed becomes dirty. A round removes the dirty keys from the set before
+     * it reads them, and adds those again whose sides differ. So a key that is not dirty was found equal after its last reported change.
+     * The copy lags, so a key that differs gets its verdict only while writes are paused. */
 
-    private static final long MOST_BYTES =
+    private static final long MAX_DIRTY_KEY_BYTES =
             Math.min(256L << 20, Runtime.getRuntime().maxMemory() / 8);
     /** The wait between two rounds during the first scan. Without it, a key that always changes would be read without end. */
-    private static final long REST_MILLIS = 250;
-    /** While it only keeps up, large keys rest so many times as long as the round that read them took. */
-    private static final int REST_OF_LARGE_KEYS = 20;
+    private static final long ROUND_INTERVAL_MILLIS = 250;
+    /** Background rounds skip large keys for this multiple of the duration of the round that last read them. */
+    private static final int LARGE_KEY_COOLDOWN_FACTOR = 20;
     /** Nothing lags in the pause, so a difference need not last long. */
-    private static final Duration PATIENCE_IN_PAUSE = Duration.ofSeconds(1);
+    private static final Duration PAUSED_SETTLE_TIMEOUT = Duration.ofSeconds(1);
 
-    private static final Duration PATIENCE_WITH_COPY = Duration.ofSeconds(10);
+    private static final Duration REPAIR_TIMEOUT = Duration.ofSeconds(10);
 
     private final VerifyRun run;
     private final VerifySettings settings;
-    private final TouchedKeys touched;
-    private final KeysToCopyAgain copyAgain;
+    private final KeyChangeNotifier sourceChanges;
+    private final RepairRequests repairRequests;
     private final LateExpiries lateExpiries;
     private final Consumer<VerifyResult> results;
-    private final Consumer<String> steps;
+    private final Consumer<String> progressLines;
     private final ProgressLines progress;
-    private final MarkedKeys marks;
+    private final RecheckKeys dirtyKeys;
     private final TargetChanges targetChanges;
     /** Each database in which the target has had keys, or the source has changed one. */
     private final Set<Integer> databases = new TreeSet<>();
 
     /** The keys that were large when a round read them last, as the source names them. */
-    private final Set<DatabaseKey> large = new HashSet<>();
+    private final Set<DatabaseKey> largeKeys = new HashSet<>();
 
-    private final AtomicLong reported = new AtomicLong();
-    private long largeRestUntil;
-    private @Nullable VerifyResult last;
+    private final AtomicLong sourceChangeCount = new AtomicLong();
+    private long largeCooldownEndNanos;
+    private @Nullable VerifyResult lastResult;
 
     /** Connects to both sides. */
     LiveComparison(
             VerifySettings settings,
-            TouchedKeys touched,
-            KeysToCopyAgain copyAgain,
+            KeyChangeNotifier sourceChanges,
+            RepairRequests repairRequests,
             Consumer<VerifyResult> results,
-            Consumer<String> steps)
+            Consumer<String> progressLines)
             throws InterruptedException {
-        this.progress = new ProgressLines(steps, this::now);
-        this.settings = settings.alsoTelling(progress);
+        this.progress = new ProgressLines(progressLines, this::nowNanos);
+        this.settings = settings.withAdditionalListener(progress);
         this.run = VerifyRun.open(this.settings);
-        this.touched = touched;
-        this.copyAgain = copyAgain;
-        this.lateExpiries = new LateExpiries(copyAgain::add);
+        this.sourceChanges = sourceChanges;
+        this.repairRequests = repairRequests;
+        this.lateExpiries = new LateExpiries(repairRequests::add);
         this.results = results;
-        this.steps = steps;
-        this.marks = new MarkedKeys(key -> settings.sourceName(key) != null, MOST_BYTES);
+        this.progressLines = progressLines;
+        this.dirtyKeys = new RecheckKeys(key -> settings.sourceName(key) != null, MAX_DIRTY_KEY_BYTES);
         this.targetChanges = new TargetChanges(
                 run.target(),
-                marks,
+                dirtyKeys,
                 settings.slotsAtTarget(),
                 settings.filter().isAll()
                         && settings.databases().isEmpty()
-                        && settings.map().isNone());
+                        && settings.map().isIdentity());
     }
 
-    private long now() {
-        return run.now();
+    private long nowNanos() {
+        return run.nowNanos();
     }
 
     void listen(ServerAccess target) throws RetryLaterException, InterruptedException {
-        touched.add(this);
+        sourceChanges.addListener(this);
         targetChanges.listen(target);
-        databases.addAll(new SideFacts(run.target()).keysByDatabase().keySet());
+        databases.addAll(new SideInspector(run.target()).keysByDatabase().keySet());
     }
 
     @Override
-    public void key(int database, byte[] key) {
-        reported.incrementAndGet();
-        marks.add(database, key);
+    public void onKeyChanged(int database, byte[] key) {
+        sourceChangeCount.incrementAndGet();
+        dirtyKeys.add(database, key);
     }
 
     @Override
-    public void everything() {
-        marks.loseTrack("the source flushed or swapped a database, or ran a command whose keys are not known");
+    public void onAllKeysChanged() {
+        dirtyKeys.markTrackingLost(
+                "the source flushed or swapped a database, or ran a command whose keys are not known");
     }
 
     @Override
     public void compareAll() throws InterruptedException {
-        progress.begin();
+        progress.resetInterval();
         CountDownLatch scanned = new CountDownLatch(1);
         Future<?> rounds = run.inBackground(() -> {
             while (scanned.getCount() > 0) {
-                keepUp();
-                scanned.await(REST_MILLIS, TimeUnit.MILLISECONDS);
+                compareChanged();
+                scanned.await(ROUND_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
             }
             return true;
         });
         try {
             run.compareAll(this::postpone);
         } catch (SyncException e) {
-            if (marks.lostTrack() == null) {
+            if (dirtyKeys.trackingLostReason() == null) {
                 throw e;
             }
         } finally {
             scanned.countDown();
         }
-        Background.join(rounds);
+        BackgroundTasks.join(rounds);
     }
 
     @Override
-    public void keepUp() throws InterruptedException {
-        targetChanges.keepOpen();
-        compare(now() - largeRestUntil < 0 ? takeSmall() : takeMarked(), round -> {});
+    public void compareChanged() throws InterruptedException {
+        targetChanges.keepAlive();
+        compare(nowNanos() - largeCooldownEndNanos < 0 ? takeSmallDirty() : takeDirty(), round -> {});
     }
 
-    /** As {@link #takeMarked}, but the large keys keep their marks. */
-    private Set<DatabaseKey> takeSmall() throws InterruptedException {
-        Set<DatabaseKey> keys = takeMarked();
-        for (DatabaseKey key : large) {
+    /** As {@link #takeDirty}, but the large keys stay dirty. */
+    private Set<DatabaseKey> takeSmallDirty() throws InterruptedException {
+        Set<DatabaseKey> keys = takeDirty();
+        for (DatabaseKey key : largeKeys) {
             if (keys.remove(key)) {
-                markAgain(key.database(), key.bytes());
+                markDirty(key.database(), key.bytes());
             }
         }
         return keys;
     }
 
     /** Many small keys change while a large one is read. Rounds without the large ones leave few of them for the next whole round. */
-    private void narrowSmall() throws InterruptedException {
+    private void convergeSmallKeys() throws InterruptedException {
         int before = Integer.MAX_VALUE;
-        while (!large.isEmpty() && marks.lostTrack() == null) {
-            Set<DatabaseKey> keys = takeSmall();
+        while (!largeKeys.isEmpty() && dirtyKeys.trackingLostReason() == null) {
+            Set<DatabaseKey> keys = takeSmallDirty();
             compare(keys, progress::onRound);
             if (keys.size() >= before - before / 4) {
                 return;
@@ -161,45 +165,46 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     }
 
     private void postpone(int database, List<byte[]> keys) {
-        if (marks.lostTrack() != null) {
+        if (dirtyKeys.trackingLostReason() != null) {
             throw new SyncException("The rest of the scan would be in vain");
         }
-        keys.forEach(key -> markAgain(database, key));
+        keys.forEach(key -> markDirty(database, key));
     }
 
     @Override
-    public boolean narrow(boolean pauses) throws InterruptedException {
-        Narrowing narrowing = new Narrowing();
-        narrowSmall();
-        while (marks.lostTrack() == null) {
-            long begun = now();
+    public boolean converge(boolean pausesWrites) throws InterruptedException {
+        ConvergencePolicy policy = new ConvergencePolicy();
+        convergeSmallKeys();
+        while (dirtyKeys.trackingLostReason() == null) {
+            long startNanos = nowNanos();
             targetChanges.awaitAll();
-            long reportedBefore = reported.get();
-            Round round = compare(takeMarked(), progress::onRound);
-            long took = now() - begun;
-            if (!marks.hasOverflowed() && lateExpiries.areWorthWaitingFor(now(), PATIENCE_WITH_COPY)) {
-                progress.onLateExpiries(lateExpiries.asked());
-                Thread.sleep(REST_MILLIS);
+            long reportedBefore = sourceChangeCount.get();
+            ComparisonRound round = compare(takeDirty(), progress::onRound);
+            long roundNanos = nowNanos() - startNanos;
+            if (!dirtyKeys.hasOverflowed() && lateExpiries.shouldWaitForRepairs(nowNanos(), REPAIR_TIMEOUT)) {
+                progress.onLateExpiries(lateExpiries.requestedCount());
+                Thread.sleep(ROUND_INTERVAL_MILLIS);
                 continue;
             }
-            long changes = reported.get() - reportedBefore;
-            Narrowing.Next next = marks.hasOverflowed()
-                    ? Narrowing.Next.GIVE_UP
-                    : narrowing.after(took, run.distance(), round.isMostlyLargeKeys());
-            if (next != Narrowing.Next.GIVE_UP) {
-                narrowSmall();
+            long changes = sourceChangeCount.get() - reportedBefore;
+            ConvergencePolicy.Next next = dirtyKeys.hasOverflowed()
+                    ? ConvergencePolicy.Next.GIVE_UP
+                    : policy.afterRound(roundNanos, run.roundTripTime(), round.isMostlyLargeKeys());
+            if (next != ConvergencePolicy.Next.GIVE_UP) {
+                convergeSmallKeys();
             }
-            if (next == Narrowing.Next.PAUSE) {
+            if (next == ConvergencePolicy.Next.PAUSE) {
                 break;
             }
-            if (next == Narrowing.Next.GIVE_UP) {
+            if (next == ConvergencePolicy.Next.GIVE_UP) {
                 if (isDifferent(round, changes)) {
                     return false;
                 }
-                if (pauses || marks.hasOverflowed()) {
-                    throw new SyncException(narrowing.complaint(round, Duration.ofNanos(took), marks.hasOverflowed()));
+                if (pausesWrites || dirtyKeys.hasOverflowed()) {
+                    throw new SyncException(
+                            policy.failureMessage(round, Duration.ofNanos(roundNanos), dirtyKeys.hasOverflowed()));
                 }
-                steps.accept(Narrowing.warning(round, Duration.ofNanos(took)));
+                progressLines.accept(ConvergencePolicy.warning(round, Duration.ofNanos(roundNanos)));
                 break;
             }
         }
@@ -211,7 +216,7 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
      *
      * @param changes how many the source reported during the round
      */
-    private boolean isDifferent(Round round, long changes) throws InterruptedException {
+    private boolean isDifferent(ComparisonRound round, long changes) throws InterruptedException {
         // A copy key by key reports a large key seldom, however often it changes.
         long unequal = round.unequal().values().stream().mapToLong(List::size).sum()
                 - round.largeKeys().size();
@@ -226,91 +231,96 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
     }
 
     @Override
-    public @Nullable String lostTrack() {
-        return marks.lostTrack();
+    public @Nullable String trackingLostReason() {
+        return dirtyKeys.trackingLostReason();
     }
 
     @Override
-    public boolean holds() throws InterruptedException {
-        progress.begin();
-        Future<List<String>> functions = run.inBackground(run::functions);
+    public boolean verifyRemaining() throws InterruptedException {
+        progress.resetInterval();
+        Future<List<String>> functions = run.inBackground(run::compareFunctions);
         targetChanges.awaitAll();
-        run.forgetVerdicts();
-        Round rest = compare(marks.lostTrack() == null ? takeMarked() : Set.of(), progress::onRound);
-        for (Map.Entry<Integer, List<byte[]>> keys : rest.unequal().entrySet()) {
-            run.judge(keys.getKey(), keys.getValue(), PATIENCE_IN_PAUSE);
+        run.clearVerdicts();
+        ComparisonRound finalRound =
+                compare(dirtyKeys.trackingLostReason() == null ? takeDirty() : Set.of(), progress::onRound);
+        for (Map.Entry<Integer, List<byte[]>> keys : finalRound.unequal().entrySet()) {
+            run.recheck(keys.getKey(), keys.getValue(), PAUSED_SETTLE_TIMEOUT);
         }
-        String lost = marks.hasOverflowed() ? "more keys changed than fit into memory" : marks.lostTrack();
-        if (lost != null) {
-            throw new SyncException("The comparison no longer knows which keys have changed: " + lost
+        String lostReason =
+                dirtyKeys.hasOverflowed() ? "more keys changed than fit into memory" : dirtyKeys.trackingLostReason();
+        if (lostReason != null) {
+            throw new SyncException("The comparison no longer knows which keys have changed: " + lostReason
                     + ". The source takes writes again, and the copy is unchanged; start the cut-over again");
         }
-        last = run.result(Background.join(functions));
-        return last.verdict() == VerifyResult.Verdict.EQUAL;
+        lastResult = run.result(BackgroundTasks.join(functions));
+        return lastResult.verdict() == VerifyResult.Verdict.EQUAL;
     }
 
     @Override
     public void report() {
-        results.accept(Objects.requireNonNull(last, "The rest was not compared yet"));
+        results.accept(Objects.requireNonNull(lastResult, "The rest was not compared yet"));
     }
 
     /** Reads the keys, and marks those that differ again. */
-    private Round compare(Set<DatabaseKey> keys, Consumer<Round> meanwhile) throws InterruptedException {
-        long begun = now();
-        Round round = read(keys, meanwhile);
-        round.unequal().forEach((database, names) -> names.forEach(name -> markAgain(database, name)));
-        lateExpiries.read(keys, round.late());
-        large.removeIf(keys::contains);
-        if (large.addAll(round.largeKeys())) {
-            largeRestUntil = now() + REST_OF_LARGE_KEYS * (now() - begun);
+    private ComparisonRound compare(Set<DatabaseKey> keys, Consumer<ComparisonRound> onProgress)
+            throws InterruptedException {
+        long startNanos = nowNanos();
+        ComparisonRound round = read(keys, onProgress);
+        round.unequal().forEach((database, names) -> names.forEach(name -> markDirty(database, name)));
+        lateExpiries.onKeysRead(keys, round.lateExpiries());
+        largeKeys.removeIf(keys::contains);
+        if (largeKeys.addAll(round.largeKeys())) {
+            largeCooldownEndNanos = nowNanos() + LARGE_KEY_COOLDOWN_FACTOR * (nowNanos() - startNanos);
         }
         return round;
     }
 
-    /** @param meanwhile is called on this thread, at the beginning and several times a second */
-    private Round read(Set<DatabaseKey> keys, Consumer<Round> meanwhile) throws InterruptedException {
+    /** @param onProgress is called on this thread, at the beginning and several times a second */
+    private ComparisonRound read(Set<DatabaseKey> keys, Consumer<ComparisonRound> onProgress)
+            throws InterruptedException {
         Map<Integer, List<byte[]>> byDatabase = new TreeMap<>();
         keys.forEach(key -> byDatabase
                 .computeIfAbsent(key.database(), any -> new ArrayList<>())
                 .add(key.bytes()));
-        Round round = new Round(keys.size());
-        Future<Round> reading = run.inBackground(() -> {
+        ComparisonRound round = new ComparisonRound(keys.size());
+        Future<ComparisonRound> reading = run.inBackground(() -> {
             run.read(byDatabase, round);
             return round;
         });
-        return Background.join(reading, () -> meanwhile.accept(round));
+        return BackgroundTasks.join(reading, () -> onProgress.accept(round));
     }
 
     /** Takes the source's database and name, and marks the key under those of the target. */
-    private void markAgain(int database, byte[] key) {
-        marks.add(settings.map().database(database), settings.map().name(key));
+    private void markDirty(int database, byte[] key) {
+        dirtyKeys.add(settings.map().targetDatabase(database), settings.map().targetName(key));
     }
 
-    /** The marked keys of each selected database, as the source names them. */
-    private Set<DatabaseKey> takeMarked() throws InterruptedException {
-        Set<DatabaseKey> taken = marks.take();
-        if (taken.stream().anyMatch(key -> key.database() == MarkedKeys.ANY_DATABASE)) {
-            // Ask after taking the marks, since a marked key may be the first one of its database.
-            databases.addAll(new SideFacts(run.target()).keysByDatabase().keySet());
+    /** Removes the dirty keys, and returns them with the source's databases and names. */
+    private Set<DatabaseKey> takeDirty() throws InterruptedException {
+        Set<DatabaseKey> taken = dirtyKeys.take();
+        if (taken.stream().anyMatch(key -> key.database() == RecheckKeys.ANY_DATABASE)) {
+            // Query after taking the dirty keys, since one of them may be the first key of its database.
+            databases.addAll(new SideInspector(run.target()).keysByDatabase().keySet());
         }
-        Set<DatabaseKey> placed = new HashSet<>();
+        Set<DatabaseKey> sourceKeys = new HashSet<>();
         for (DatabaseKey key : taken) {
-            boolean anywhere = key.database() == MarkedKeys.ANY_DATABASE;
+            boolean anywhere = key.database() == RecheckKeys.ANY_DATABASE;
             if (!anywhere) {
                 databases.add(key.database());
             }
             byte[] name = Objects.requireNonNull(settings.sourceName(key.bytes()));
-            for (int there : anywhere ? databases : Set.of(key.database())) {
-                settings.sourceDatabases(there).forEach(here -> placed.add(DatabaseKey.of(here, name)));
+            for (int targetDatabase : anywhere ? databases : Set.of(key.database())) {
+                settings.sourceDatabases(targetDatabase)
+                        .forEach(sourceDatabase -> sourceKeys.add(DatabaseKey.of(sourceDatabase, name)));
             }
         }
-        return placed;
+        return sourceKeys;
     }
 
     @Override
     public void close() {
-        touched.remove(this);
-        copyAgain.clear();
+        sourceChanges.removeListener(this);
+        repairRequests.clear();
         targetChanges.close();
         run.close();
     }

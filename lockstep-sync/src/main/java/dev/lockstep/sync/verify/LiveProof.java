@@ -2,31 +2,34 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.sink.EarlyProof;
-import dev.lockstep.sync.internal.sink.KeysToCopyAgain;
-import dev.lockstep.sync.internal.sink.TouchedKeys;
-import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.sink.IncrementalProof;
+import dev.lockstep.sync.internal.sink.KeyChangeNotifier;
+import dev.lockstep.sync.internal.sink.RepairRequests;
 import dev.lockstep.topology.Deployment;
 import java.util.BitSet;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The proof of a short cut-over. Called as a plain {@link Proof}, it compares everything. */
-record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implements Proof, EarlyProof {
+/**
+ * Verifies the target for a cut-over by a {@link LiveComparison}, which does most of its work before the source's writes are paused. Called
+ * as a plain {@link Proof}, it compares everything at once.
+ */
+record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implements Proof, IncrementalProof {
 
     @Override
     public boolean holds() throws InterruptedException {
-        return holds(settings);
+        return compareAll(settings);
     }
 
     @Override
-    public boolean holds(Consumer<String> steps, LongSupplier clock) throws InterruptedException {
-        ProgressLines progress = new ProgressLines(steps, clock);
-        progress.begin();
-        return holds(settings.alsoTelling(progress));
+    public boolean verifyAll(Consumer<String> progressLines, LongSupplier nanoClock) throws InterruptedException {
+        ProgressLines progress = new ProgressLines(progressLines, nanoClock);
+        progress.resetInterval();
+        return compareAll(settings.withAdditionalListener(progress));
     }
 
     @Override
@@ -44,7 +47,7 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
         return settings.target();
     }
 
-    private boolean holds(VerifySettings chosen) throws InterruptedException {
+    private boolean compareAll(VerifySettings chosen) throws InterruptedException {
         VerifyResult result = VerifyRun.compare(chosen);
         results.accept(result);
         return result.verdict() == VerifyResult.Verdict.EQUAL;
@@ -52,16 +55,19 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
 
     @Override
     public @Nullable Comparison begin(
-            TouchedKeys touched, KeysToCopyAgain copyAgain, ServerAccess access, Consumer<String> steps)
+            KeyChangeNotifier sourceChanges,
+            RepairRequests repairRequests,
+            ServerAccess access,
+            Consumer<String> progressLines)
             throws InterruptedException {
-        LiveComparison comparison = new LiveComparison(settings, touched, copyAgain, results, steps);
+        LiveComparison comparison = new LiveComparison(settings, sourceChanges, repairRequests, results, progressLines);
         boolean listening = false;
         try {
-            comparison.listen(access.loggingInAs(settings.target()));
+            comparison.listen(access.withLoginOf(settings.target()));
             listening = true;
             return comparison;
         } catch (OperatorNeededException e) {
-            steps.accept(
+            progressLines.accept(
                     "The target does not report its changes, so every key is compared after the writes have ended: "
                             + e.getMessage());
             return null;

@@ -22,12 +22,12 @@ public enum Part {
     OWNER(8, Difference.Kind.PENDING);
 
     /** From 0 without gaps. */
-    final int place;
+    final int index;
 
     final Difference.Kind kind;
 
-    Part(int place, Difference.Kind kind) {
-        this.place = place;
+    Part(int index, Difference.Kind kind) {
+        this.index = index;
         this.kind = kind;
     }
 }

@@ -6,14 +6,16 @@ import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Commands for one server, which are sent page by page without waiting for each answer. Not thread-safe. */
+/**
+ * Sends commands to one server in pages (groups with about 256 KiB of expected replies), without waiting for each reply. Not thread-safe.
+ */
 final class Pipeline {
     /* A server runs all commands that it finds on a connection before it turns to other clients. So a page follows the one before only
      * when that is answered, or has had its time. If the server falls behind, the number of unanswered pages is limited too. */
 
     private final ReadConnection node;
     private final List<List<ReadCommand>> pages = new ArrayList<>();
-    private final List<ReadConnection.Sent> sent = new ArrayList<>();
+    private final List<ReadConnection.PendingBatch> sent = new ArrayList<>();
     private @Nullable RedisException failure;
 
     Pipeline(ReadConnection node, List<ReadCommand> commands) {
@@ -22,7 +24,7 @@ final class Pipeline {
         long bytes = 0;
         for (int i = 0; i < commands.size(); i++) {
             bytes += commands.get(i).expectedBytes();
-            if (bytes >= Size.PAGE_BYTES || i + 1 == commands.size()) {
+            if (bytes >= ContentSize.PAGE_BYTES || i + 1 == commands.size()) {
                 pages.add(commands.subList(from, i + 1));
                 from = i + 1;
                 bytes = 0;
@@ -54,9 +56,9 @@ final class Pipeline {
     }
 
     private void sendPage() throws InterruptedException {
-        int due = sent.size() - 1 - ReadAhead.pages(node.distance());
-        if (due >= 0) {
-            await(due);
+        int pageToAwait = sent.size() - 1 - ReadAhead.pages(node.roundTripTime());
+        if (pageToAwait >= 0) {
+            await(pageToAwait);
         }
         if (hasMoreToSend()) {
             try {

@@ -5,23 +5,23 @@ import java.util.Locale;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** Tells the user every few seconds how far the comparison of a cut-over is. Confined to the thread of the cut-over. */
+/** Prints the progress of the comparison before a cut-over every few seconds. Confined to the thread of the cut-over. */
 final class ProgressLines implements VerifyListener {
 
-    private static final long EVERY = Duration.ofSeconds(5).toNanos();
+    private static final long INTERVAL_NANOS = Duration.ofSeconds(5).toNanos();
 
-    private final Consumer<String> steps;
-    private final LongSupplier clock;
-    private long toldAt;
+    private final Consumer<String> output;
+    private final LongSupplier nanoClock;
+    private long lastPrintNanos;
 
-    ProgressLines(Consumer<String> steps, LongSupplier clock) {
-        this.steps = steps;
-        this.clock = clock;
+    ProgressLines(Consumer<String> output, LongSupplier nanoClock) {
+        this.output = output;
+        this.nanoClock = nanoClock;
     }
 
     /** Begins a step of the cut-over. A short one prints nothing. */
-    void begin() {
-        toldAt = clock.getAsLong();
+    void resetInterval() {
+        lastPrintNanos = nanoClock.getAsLong();
     }
 
     @Override
@@ -29,39 +29,42 @@ final class ProgressLines implements VerifyListener {
         String where = progress.database() == 0 ? "" : " in database " + progress.database();
         long total = Math.max(progress.keys(), progress.total());
         switch (progress.phase()) {
-            case COMPARE -> tell("Compared " + count(progress.keys()) + " of about " + count(total) + " keys" + where);
+            case COMPARE ->
+                printIfDue("Compared " + formatCount(progress.keys()) + " of about " + formatCount(total) + " keys"
+                        + where);
             case EXTRA ->
-                tell("Looking for keys that only the target has: " + count(progress.keys()) + " of about "
-                        + count(total) + " checked" + where);
+                printIfDue("Looking for keys that only the target has: " + formatCount(progress.keys()) + " of about "
+                        + formatCount(total) + " checked" + where);
             case SETTLE -> {
                 if (progress.open() > 0) {
-                    tell("Reading the keys that differ again: " + count(progress.open()) + " left" + where);
+                    printIfDue("Reading the keys that differ again: " + formatCount(progress.open()) + " left" + where);
                 }
             }
         }
     }
 
-    void onRound(Round round) {
-        if (round.left() > 0) {
-            tell("Comparing the keys that have changed: " + count(round.left()) + " of " + count(round.keys())
-                    + " left in this round");
+    void onRound(ComparisonRound round) {
+        if (round.remaining() > 0) {
+            printIfDue("Comparing the keys that have changed: " + formatCount(round.remaining()) + " of "
+                    + formatCount(round.keyCount()) + " left in this round");
         }
     }
 
     void onLateExpiries(int keys) {
         if (keys > 0) {
-            tell("Copying the keys again that expire slightly later in the target: " + count(keys) + " left");
+            printIfDue(
+                    "Copying the keys again that expire slightly later in the target: " + formatCount(keys) + " left");
         }
     }
 
-    private static String count(long number) {
+    private static String formatCount(long number) {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
-    private void tell(String line) {
-        if (clock.getAsLong() - toldAt >= EVERY) {
-            begin();
-            steps.accept(line + " ...");
+    private void printIfDue(String line) {
+        if (nanoClock.getAsLong() - lastPrintNanos >= INTERVAL_NANOS) {
+            resetInterval();
+            output.accept(line + " ...");
         }
     }
 }

@@ -1,39 +1,43 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 
-/** How much is asked of a server at once, so that its distance costs little. The limits bound the memory, and the server's stalls. */
+/**
+ * Computes how much a comparison requests from a server at once, to hide network latency. A page is about 256 KiB of replies. The limits
+ * bound the memory, and the time for which the server is blocked.
+ */
 final class ReadAhead {
 
     /** Somewhat more than a server needs for a page. It serves other clients between two pages that arrive so far apart. */
     static final long PAGE_MILLIS = 3;
 
-    private static final int MOST_PAGES = 64;
-    private static final int MOST_PAGES_PER_SCAN = 8;
-    private static final int FEWEST_BATCHES = 6;
-    private static final int MOST_BATCHES = 24;
+    private static final int MAX_PAGES = 64;
+    private static final int MAX_PAGES_PER_SCAN = 8;
+    private static final int MIN_BATCHES = 6;
+    private static final int MAX_BATCHES = 24;
     private static final long MILLIS_PER_BATCH = 5;
-    private static final long HEAP_PER_BATCH = 8 << 20;
+    private static final long HEAP_BYTES_PER_BATCH = 8 << 20;
 
     private ReadAhead() {}
 
     /** How many pages a server could answer during one round trip. */
-    static int pages(Distance distance) {
-        return (int) Math.min(MOST_PAGES, 1 + distance.millis() / PAGE_MILLIS);
+    static int pages(RoundTripTime roundTripTime) {
+        return (int) Math.min(MAX_PAGES, 1 + roundTripTime.millis() / PAGE_MILLIS);
     }
 
     /** How many pages one SSCAN or HSCAN asks for. A cursor comes only with the reply, so only a larger count saves round trips. */
-    static int pagesPerScan(Distance distance) {
-        return Math.min(MOST_PAGES_PER_SCAN, pages(distance));
+    static int pagesPerScan(RoundTripTime roundTripTime) {
+        return Math.min(MAX_PAGES_PER_SCAN, pages(roundTripTime));
     }
 
     /**
      * How many batches of keys are read side by side, with a heap of so many bytes.
      *
-     * @param busy how many shards this machine has the cores to keep busy
+     * @param parallelShards how many shards this machine has the cores to keep busy
      */
-    static int batches(Distance distance, int busy, long heap) {
-        long forDistance = Math.min(MOST_BATCHES, FEWEST_BATCHES + distance.millis() / MILLIS_PER_BATCH);
-        return (int) Math.max(FEWEST_BATCHES, Math.min(heap / HEAP_PER_BATCH, Math.max(busy, forDistance)));
+    static int batches(RoundTripTime roundTripTime, int parallelShards, long heapBytes) {
+        long forLatency = Math.min(MAX_BATCHES, MIN_BATCHES + roundTripTime.millis() / MILLIS_PER_BATCH);
+        return (int)
+                Math.max(MIN_BATCHES, Math.min(heapBytes / HEAP_BYTES_PER_BATCH, Math.max(parallelShards, forLatency)));
     }
 }

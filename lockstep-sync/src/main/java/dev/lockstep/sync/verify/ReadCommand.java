@@ -1,56 +1,56 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.sync.internal.command.RespBytes;
+import dev.lockstep.sync.internal.command.RespBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** One command to a server, and its outcome. Its reply goes piece by piece to the caller's {@link StreamedReply.Tokens}. */
+/** One command to a server, and its outcome. Its reply goes piece by piece to the caller's {@link StreamedReply.ReplyHandler}. */
 final class ReadCommand {
 
     private static final byte[] NO_PREFIX = {};
 
     /** What a command with a short reply counts for. */
-    private static final long SHORT = 64;
+    private static final long SHORT_REPLY_BYTES = 64;
 
-    private final StreamedReply.Tokens tokens;
+    private final StreamedReply.ReplyHandler handler;
     private final boolean optional;
-    private final Object[] words;
-    private long expectedBytes = SHORT;
+    private final Object[] args;
+    private long expectedBytes = SHORT_REPLY_BYTES;
     private @Nullable String refusal;
 
-    private ReadCommand(StreamedReply.Tokens tokens, boolean optional, Object[] words) {
-        this.tokens = tokens;
+    private ReadCommand(StreamedReply.ReplyHandler handler, boolean optional, Object[] args) {
+        this.handler = handler;
         this.optional = optional;
-        this.words = words;
+        this.args = args;
     }
 
-    /** @param words the name, then the arguments: texts, bytes or integers */
-    static ReadCommand of(StreamedReply.Tokens tokens, Object... words) {
-        return new ReadCommand(tokens, false, words);
+    /** @param args the name, then the arguments: texts, bytes or integers */
+    static ReadCommand of(StreamedReply.ReplyHandler handler, Object... args) {
+        return new ReadCommand(handler, false, args);
     }
 
     /** As {@link #of}, for an optional command that a server may lack or refuse. */
-    static ReadCommand ifAllowed(StreamedReply.Tokens tokens, Object... words) {
-        return new ReadCommand(tokens, true, words);
+    static ReadCommand ifAllowed(StreamedReply.ReplyHandler handler, Object... args) {
+        return new ReadCommand(handler, true, args);
     }
 
-    void writeTo(RespBytes out) {
-        out.header('*', words.length);
-        for (Object word : words) {
-            if (word instanceof Long number && number >= 0) {
-                out.bulk(NO_PREFIX, number);
+    void writeTo(RespBuffer out) {
+        out.writeHeader('*', args.length);
+        for (Object arg : args) {
+            if (arg instanceof Long number && number >= 0) {
+                out.writeBulk(NO_PREFIX, number);
             } else {
                 byte[] bytes =
-                        word instanceof byte[] given ? given : word.toString().getBytes(StandardCharsets.UTF_8);
-                out.bulk(bytes, 0, bytes.length);
+                        arg instanceof byte[] given ? given : arg.toString().getBytes(StandardCharsets.UTF_8);
+                out.writeBulk(bytes, 0, bytes.length);
             }
         }
     }
 
-    StreamedReply.Tokens tokens() {
-        return tokens;
+    StreamedReply.ReplyHandler handler() {
+        return handler;
     }
 
     boolean isOptional() {
@@ -66,7 +66,7 @@ final class ReadCommand {
 
     /** Notes about how many bytes of a value the reply has. */
     ReadCommand expecting(long bytes) {
-        expectedBytes = SHORT + bytes;
+        expectedBytes = SHORT_REPLY_BYTES + bytes;
         return this;
     }
 
@@ -82,7 +82,7 @@ final class ReadCommand {
         return bytes;
     }
 
-    void refused(String error) {
+    void setRefusal(String error) {
         refusal = error;
     }
 
@@ -94,6 +94,6 @@ final class ReadCommand {
 
     /** The command's name in lower case, as ACL rules spell it. */
     String commandName() {
-        return words[0].toString().toLowerCase(Locale.ROOT);
+        return args[0].toString().toLowerCase(Locale.ROOT);
     }
 }

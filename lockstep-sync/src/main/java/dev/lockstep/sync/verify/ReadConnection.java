@@ -1,12 +1,12 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.command.RespBytes;
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.command.RespBuffer;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.server.NoTouch;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
@@ -39,23 +39,27 @@ final class ReadConnection implements AutoCloseable {
 
     private final NodeAddress address;
     private final ServerLink link;
-    private final Replies replies;
-    private final Duration patience;
-    private final LongSupplier clock;
+    private final ReplyDispatcher replies;
+    private final Duration replyTimeout;
+    private final LongSupplier nanoClock;
     private final AtomicBoolean closed = new AtomicBoolean();
-    private volatile long roundTrip = Long.MAX_VALUE;
-    private volatile long heardAt;
+    private volatile long minRoundTripNanos = Long.MAX_VALUE;
+    private volatile long lastReplyNanos;
     private String runId = "";
     private ServerTraits traits = new ServerTraits(false, false, false, false, false);
 
     private ReadConnection(
-            NodeAddress address, ServerLink link, Replies replies, Duration patience, LongSupplier clock) {
+            NodeAddress address,
+            ServerLink link,
+            ReplyDispatcher replies,
+            Duration replyTimeout,
+            LongSupplier nanoClock) {
         this.address = address;
         this.link = link;
         this.replies = replies;
-        this.patience = patience;
-        this.clock = clock;
-        this.heardAt = clock.getAsLong();
+        this.replyTimeout = replyTimeout;
+        this.nanoClock = nanoClock;
+        this.lastReplyNanos = nanoClock.getAsLong();
     }
 
     /**
@@ -64,13 +68,13 @@ final class ReadConnection implements AutoCloseable {
      * @throws RedisException if it cannot be reached, does not answer in time, or refuses
      */
     static ReadConnection open(
-            EventLoopGroup loops, Deployment deployment, NodeAddress address, int database, LongSupplier clock)
+            EventLoopGroup loops, Deployment deployment, NodeAddress address, int database, LongSupplier nanoClock)
             throws InterruptedException {
-        Replies replies = new Replies();
+        ReplyDispatcher replies = new ReplyDispatcher();
         ServerLink link = connect(loops, deployment, address, replies);
         link.stream(replies::read);
         ReadConnection node =
-                new ReadConnection(address, link, replies, deployment.timeout().dividedBy(3), clock);
+                new ReadConnection(address, link, replies, deployment.timeout().dividedBy(3), nanoClock);
         if (database != 0) {
             node.select(database);
         }
@@ -78,7 +82,8 @@ final class ReadConnection implements AutoCloseable {
         return node;
     }
 
-    private static ServerLink connect(EventLoopGroup loops, Deployment deployment, NodeAddress address, Replies replies)
+    private static ServerLink connect(
+            EventLoopGroup loops, Deployment deployment, NodeAddress address, ReplyDispatcher replies)
             throws InterruptedException {
         String name = Objects.requireNonNullElse(deployment.dataNode(address).getClientName(), CLIENT_NAME);
         CompletableFuture<ServerLink> opening;
@@ -90,9 +95,9 @@ final class ReadConnection implements AutoCloseable {
         try {
             return opening.get(2 * deployment.connectTimeout().toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException e) {
-            throw new RedisException(Causes.rootText(e), e);
+            throw new RedisException(Causes.rootMessage(e), e);
         } catch (TimeoutException e) {
-            throw new RedisException("no connection to " + address + ": " + Causes.rootText(e), e);
+            throw new RedisException("no connection to " + address + ": " + Causes.rootMessage(e), e);
         } finally {
             opening.cancel(false); // the opener closes a link that comes too late
         }
@@ -100,7 +105,7 @@ final class ReadConnection implements AutoCloseable {
 
     private void select(int database) throws InterruptedException {
         ReadCommand select = ReadCommand.of((text, depth, index) -> {}, "SELECT", database);
-        ask(List.of(select));
+        execute(List.of(select));
         if (select.refusal() != null) {
             close();
             throw new RedisException("no connection to " + address + ": " + select.refusal());
@@ -109,20 +114,20 @@ final class ReadConnection implements AutoCloseable {
 
     private void identify() throws InterruptedException {
         StringBuilder info = new StringBuilder();
-        boolean[] knows = new boolean[3];
+        boolean[] supportsCommand = new boolean[3];
         ReadCommand server = ReadCommand.of((bytes, depth, index) -> info.append(text(bytes)), "INFO", "server");
         ReadCommand commands = ReadCommand.of(
-                new StreamedReply.Tokens() {
+                new StreamedReply.ReplyHandler() {
                     @Override
-                    public void text(@Nullable ByteBuffer bytes, int depth, int index) {}
+                    public void onText(@Nullable ByteBuffer bytes, int depth, int index) {}
 
                     @Override
-                    public void number(long number, int depth, int index) {}
+                    public void onNumber(long number, int depth, int index) {}
 
                     @Override
-                    public void end(int depth, int index) {
+                    public void onArrayEnd(int depth, int index) {
                         if (depth == 1) {
-                            knows[index] = true; // a null stands for a command that it does not know
+                            supportsCommand[index] = true; // a null stands for a command that it does not know
                         }
                     }
                 },
@@ -131,24 +136,29 @@ final class ReadConnection implements AutoCloseable {
                 "PEXPIRETIME",
                 "HPEXPIRETIME",
                 "FUNCTION");
-        ask(List.of(server, commands));
-        for (ReadCommand asked : List.of(server, commands)) {
-            if (asked.refusal() != null) {
+        execute(List.of(server, commands));
+        for (ReadCommand command : List.of(server, commands)) {
+            if (command.refusal() != null) {
                 close();
-                String why = address + " refuses " + asked.commandName() + ": " + asked.refusal();
-                throw ErrorCode.of(asked.refusal())
+                String reason = address + " refuses " + command.commandName() + ": " + command.refusal();
+                throw ErrorCode.of(command.refusal())
                                 == ErrorCode.NOPERM // waiting does not help, and writes may be paused
-                        ? new SyncException(why + ". Grant what the user reader has in docs/permissions.md")
-                        : new RedisException(why);
+                        ? new SyncException(reason + ". Grant what the user reader has in docs/permissions.md")
+                        : new RedisException(reason);
             }
         }
         InfoText fields = new InfoText(info.toString());
         if (NoTouch.isSafe(fields)) {
-            ask(List.of(ReadCommand.ifAllowed((text, depth, index) -> {}, "CLIENT", "NO-TOUCH", "ON")));
+            execute(List.of(ReadCommand.ifAllowed((text, depth, index) -> {}, "CLIENT", "NO-TOUCH", "ON")));
         }
         runId = Objects.requireNonNullElse(fields.field("run_id"), "");
         ServerVersion version = ServerVersion.asRedis(fields);
-        traits = new ServerTraits(knows[0], knows[1], version.atLeast(7, 0), version.atLeast(7, 2), knows[2]);
+        traits = new ServerTraits(
+                supportsCommand[0],
+                supportsCommand[1],
+                version.atLeast(7, 0),
+                version.atLeast(7, 2),
+                supportsCommand[2]);
     }
 
     static String text(@Nullable ByteBuffer bytes) {
@@ -174,9 +184,9 @@ final class ReadConnection implements AutoCloseable {
         return traits;
     }
 
-    /** By the shortest time to an answer so far, since a busy server is no farther. */
-    Distance distance() {
-        return new Distance(TimeUnit.NANOSECONDS.toMillis(roundTrip));
+    /** The shortest reply time so far, since longer ones show load and not latency. */
+    RoundTripTime roundTripTime() {
+        return new RoundTripTime(TimeUnit.NANOSECONDS.toMillis(minRoundTripNanos));
     }
 
     boolean isOpen() {
@@ -186,23 +196,23 @@ final class ReadConnection implements AutoCloseable {
     /**
      * Sends commands together, and waits until each has ended.
      *
-     * @throws RedisException as {@link Sent#await} does
+     * @throws RedisException as {@link PendingBatch#await} does
      */
-    void ask(List<ReadCommand> commands) throws InterruptedException {
+    void execute(List<ReadCommand> commands) throws InterruptedException {
         if (!commands.isEmpty()) {
             send(commands).await();
         }
     }
 
     /** Sends commands together, at least one. */
-    Sent send(List<ReadCommand> commands) {
-        RespBytes encoded = new RespBytes();
+    PendingBatch send(List<ReadCommand> commands) {
+        RespBuffer encoded = new RespBuffer();
         for (ReadCommand command : commands) {
             command.writeTo(encoded);
         }
         ByteBuf requests = link.buffer(encoded.length());
-        encoded.moveTo(requests);
-        Sent sent = new Sent(commands);
+        encoded.drainTo(requests);
+        PendingBatch sent = new PendingBatch(commands);
         synchronized (replies) { // the queue must have the order of the writes
             replies.expect(sent);
             link.send(requests, 0, none -> {});
@@ -211,23 +221,23 @@ final class ReadConnection implements AutoCloseable {
     }
 
     /** Passes the link's input to the commands that wait for it. Apart from {@link #expect}, it runs on the link's event loop. */
-    private static final class Replies implements ServerLink.Listener {
+    private static final class ReplyDispatcher implements ServerLink.Listener {
         private final StreamedReply reply = new StreamedReply();
-        private final Queue<Sent> unanswered = new ConcurrentLinkedQueue<>();
-        private @Nullable String loss;
+        private final Queue<PendingBatch> unanswered = new ConcurrentLinkedQueue<>();
+        private @Nullable String closeReason;
 
-        synchronized void expect(Sent sent) {
-            if (loss == null) {
+        synchronized void expect(PendingBatch sent) {
+            if (closeReason == null) {
                 unanswered.add(sent);
             } else {
-                sent.fail(loss);
+                sent.fail(closeReason);
             }
         }
 
         void read(ByteBuf in) {
             try {
                 while (in.isReadable() || reply.hasInput()) {
-                    Sent first = unanswered.peek();
+                    PendingBatch first = unanswered.peek();
                     if (first == null) {
                         throw new IllegalStateException("it sent a reply without a request");
                     }
@@ -237,29 +247,29 @@ final class ReadConnection implements AutoCloseable {
                     unanswered.remove();
                 }
             } catch (RuntimeException | Error e) {
-                lost(Causes.rootText(e)); // at once, since more input can arrive before the link has closed
+                onClosed(Causes.rootMessage(e)); // at once, since more input can arrive before the link has closed
                 throw e;
             }
         }
 
         @Override
-        public synchronized void lost(String why) {
-            loss = why;
+        public synchronized void onClosed(String reason) {
+            closeReason = reason;
             reply.release();
-            unanswered.forEach(sent -> sent.fail(why));
+            unanswered.forEach(sent -> sent.fail(reason));
             unanswered.clear();
         }
     }
 
     /** Commands that are on their way. */
-    final class Sent {
+    final class PendingBatch {
         private final List<ReadCommand> commands;
-        private final CountDownLatch open = new CountDownLatch(1);
-        private final long sentAt = clock.getAsLong();
+        private final CountDownLatch done = new CountDownLatch(1);
+        private final long sentAtNanos = nanoClock.getAsLong();
         private int answered;
-        private @Nullable String loss;
+        private @Nullable String closeReason;
 
-        private Sent(List<ReadCommand> commands) {
+        private PendingBatch(List<ReadCommand> commands) {
             this.commands = commands;
         }
 
@@ -274,22 +284,22 @@ final class ReadConnection implements AutoCloseable {
                     throw new IllegalStateException("its login has expired");
                 }
             }
-            long now = clock.getAsLong();
-            heardAt = now;
-            roundTrip = Math.min(roundTrip, now - sentAt);
-            open.countDown();
+            long nowNanos = nanoClock.getAsLong();
+            lastReplyNanos = nowNanos;
+            minRoundTripNanos = Math.min(minRoundTripNanos, nowNanos - sentAtNanos);
+            done.countDown();
             return true;
         }
 
-        private void fail(String why) {
-            loss = why;
-            open.countDown();
+        private void fail(String reason) {
+            closeReason = reason;
+            done.countDown();
         }
 
         /** Returns when all have ended, or so many milliseconds after they were sent. */
         void awaitAtMost(long millis) throws InterruptedException {
-            boolean unused = open.await(
-                    sentAt + TimeUnit.MILLISECONDS.toNanos(millis) - clock.getAsLong(), TimeUnit.NANOSECONDS);
+            boolean unused = done.await(
+                    sentAtNanos + TimeUnit.MILLISECONDS.toNanos(millis) - nanoClock.getAsLong(), TimeUnit.NANOSECONDS);
         }
 
         /**
@@ -298,21 +308,21 @@ final class ReadConnection implements AutoCloseable {
          * @throws RedisException if one of them was not answered: the connection is lost, or was closed because of the silence
          */
         void await() throws InterruptedException {
-            while (!open.await(patienceLeft(), TimeUnit.NANOSECONDS)) {
-                if (patienceLeft() <= 0) {
+            while (!done.await(remainingNanos(), TimeUnit.NANOSECONDS)) {
+                if (remainingNanos() <= 0) {
                     close();
-                    throw new RedisException(address + " did not answer within " + patience.toMillis() + " ms");
+                    throw new RedisException(address + " did not answer within " + replyTimeout.toMillis() + " ms");
                 }
             }
-            if (loss != null) {
+            if (closeReason != null) {
                 close();
-                throw new RedisException("the connection to " + address + " was lost: " + loss);
+                throw new RedisException("the connection to " + address + " was lost: " + closeReason);
             }
         }
 
-        private long patienceLeft() {
-            long now = clock.getAsLong();
-            return patience.toNanos() - Math.min(now - sentAt, now - heardAt);
+        private long remainingNanos() {
+            long nowNanos = nanoClock.getAsLong();
+            return replyTimeout.toNanos() - Math.min(nowNanos - sentAtNanos, nowNanos - lastReplyNanos);
         }
     }
 

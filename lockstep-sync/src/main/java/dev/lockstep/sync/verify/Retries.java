@@ -2,21 +2,23 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
 
-/** Retries failures on one side, until nothing has worked for the deployment's timeout. Not thread-safe. */
+/**
+ * Paces the retries of failed reads at the source or the target, until nothing has succeeded for the deployment's timeout. Not thread-safe.
+ */
 final class Retries {
 
     private static final long PAUSE_MILLIS = 20;
 
     private final Side side;
-    private long workedAt;
+    private long lastSuccessNanos;
 
     Retries(Side side) {
         this.side = side;
-        worked();
+        onSuccess();
     }
 
-    void worked() {
-        workedAt = side.clock().getAsLong();
+    void onSuccess() {
+        lastSuccessNanos = side.nanoClock().getAsLong();
     }
 
     /**
@@ -24,10 +26,11 @@ final class Retries {
      *
      * @throws SyncException if it was tried for long enough
      */
-    void failed(String failure) throws InterruptedException {
-        if (side.clock().getAsLong() - workedAt > side.patience().toNanos()) {
+    void backOffOrThrow(String failure) throws InterruptedException {
+        if (side.nanoClock().getAsLong() - lastSuccessNanos
+                > side.retryTimeout().toNanos()) {
             throw new SyncException("The " + side + " cannot be read: " + failure + ". It was tried for "
-                    + side.patience().toSeconds() + " s; when its servers answer again, run this again");
+                    + side.retryTimeout().toSeconds() + " s; when its servers answer again, run this again");
         }
         Thread.sleep(PAUSE_MILLIS);
     }

@@ -17,7 +17,7 @@ final class ShardScan {
     private final int database;
     private final byte @Nullable [] match;
 
-    private String process = "";
+    private String cursorRunId = "";
     private String cursor = "0";
     private boolean ended;
 
@@ -43,19 +43,19 @@ final class ShardScan {
         while (side.hasShard(shard)) {
             try {
                 ReadConnection node = side.primary(shard, database);
-                if (!node.runId().equals(process)) {
-                    process = node.runId();
+                if (!node.runId().equals(cursorRunId)) {
+                    cursorRunId = node.runId();
                     cursor = "0";
                 }
                 Page page = new Page();
-                int count = node.distance().batch(Batches.KEYS);
-                ReadCommand ask = match == null
+                int count = node.roundTripTime().scaleBatchSize(BatchExecutor.BATCH_KEYS);
+                ReadCommand scan = match == null
                         ? ReadCommand.of(page, "SCAN", cursor, "COUNT", count)
                         : ReadCommand.of(page, "SCAN", cursor, "MATCH", match, "COUNT", count);
-                node.ask(List.of(ask));
-                String refusal = ask.refusal();
+                node.execute(List.of(scan));
+                String refusal = scan.refusal();
                 if (refusal == null) {
-                    cursor = page.next;
+                    cursor = page.nextCursor;
                     ended = cursor.equals("0");
                     return page.keys;
                 }
@@ -64,9 +64,9 @@ final class ShardScan {
                     throw new SyncException("The " + side + " cannot be read: " + node.address() + " answers SCAN with "
                             + refusal + "; " + advice);
                 }
-                retries.failed(node.address() + " answers SCAN with " + refusal);
+                retries.backOffOrThrow(node.address() + " answers SCAN with " + refusal);
             } catch (RedisException e) {
-                retries.failed(String.valueOf(e.getMessage()));
+                retries.backOffOrThrow(String.valueOf(e.getMessage()));
             }
         }
         return null; // the shard gave away its last slot and left; KeyScan scans the moved slots again
@@ -81,17 +81,17 @@ final class ShardScan {
         };
     }
 
-    private static final class Page implements StreamedReply.Tokens {
+    private static final class Page implements StreamedReply.ReplyHandler {
         private final List<byte[]> keys = new ArrayList<>();
-        private String next = "0";
+        private String nextCursor = "0";
 
         @Override
-        public void text(@Nullable ByteBuffer bytes, int depth, int index) {
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
             if (bytes == null) {
                 return;
             }
             if (depth == 1) {
-                next = ReadConnection.text(bytes);
+                nextCursor = ReadConnection.text(bytes);
             } else {
                 keys.add(ReadConnection.copy(bytes));
             }

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
@@ -32,29 +32,29 @@ import org.jspecify.annotations.Nullable;
 final class Side implements AutoCloseable {
 
     /** A server in one of its databases. */
-    private record Place(NodeAddress address, int database) {}
+    private record ConnectionKey(NodeAddress address, int database) {}
 
     /** The most bytes that all readings together ask a side for. Its servers buffer them, and the heap may keep their names. */
-    private static final long MOST_BYTES =
+    private static final long MAX_IN_FLIGHT_BYTES =
             Math.min(32 << 20, Runtime.getRuntime().maxMemory() / 8);
 
     private final String name;
     private final Deployment deployment;
-    private final LongSupplier clock;
+    private final LongSupplier nanoClock;
     /** These decode and hash every value. Each serves some connections, and starts with its first. */
     private final EventLoopGroup loops;
     /** Null for a single replica that is read directly: it has neither shards nor failovers. */
     private final @Nullable TopologyWatcher watcher;
 
     private final Set<Integer> databases = ConcurrentHashMap.newKeySet();
-    private final Map<Place, ReadConnection> nodes = new HashMap<>();
-    private final AtomicInteger readings = new AtomicInteger();
+    private final Map<ConnectionKey, ReadConnection> nodes = new HashMap<>();
+    private final AtomicInteger activeReads = new AtomicInteger();
     private boolean closed;
 
-    private Side(String name, Deployment deployment, LongSupplier clock, @Nullable TopologyWatcher watcher) {
+    private Side(String name, Deployment deployment, LongSupplier nanoClock, @Nullable TopologyWatcher watcher) {
         this.name = name;
         this.deployment = deployment;
-        this.clock = clock;
+        this.nanoClock = nanoClock;
         this.loops = ServerLinkOpener.loops(
                 "lockstep-verify-" + name, Runtime.getRuntime().availableProcessors());
         this.watcher = watcher;
@@ -66,14 +66,14 @@ final class Side implements AutoCloseable {
      * @param name source or target
      * @throws TopologyException if there are none
      */
-    static Side open(String name, Deployment given, ClientResources resources, LongSupplier clock)
+    static Side open(String name, Deployment given, ClientResources resources, LongSupplier nanoClock)
             throws InterruptedException {
-        Deployment deployment = Distance.allowedFor(given);
+        Deployment deployment = RoundTripTime.withWanTimeouts(given);
         try {
-            return new Side(name, deployment, clock, TopologyWatcher.open(deployment, resources, clock));
+            return new Side(name, deployment, nanoClock, TopologyWatcher.open(deployment, resources, nanoClock));
         } catch (TopologyException e) {
             if (deployment.mode() == Deployment.Mode.STANDALONE && e.kind() == TopologyException.Kind.NO_PRIMARY) {
-                Side replica = new Side(name, deployment, clock, null);
+                Side replica = new Side(name, deployment, nanoClock, null);
                 if (replica.connectOrClose()) {
                     return replica;
                 }
@@ -84,7 +84,7 @@ final class Side implements AutoCloseable {
 
     private boolean connectOrClose() throws InterruptedException {
         try {
-            node(deployment.seeds().get(0), 0);
+            connection(deployment.seeds().get(0), 0);
             return true;
         } catch (RedisException e) {
             close();
@@ -105,42 +105,44 @@ final class Side implements AutoCloseable {
     }
 
     /** Whether there can be keys in a database of this number: in a Redis Cluster only if its servers have said so. */
-    boolean has(int database) {
+    boolean hasDatabase(int database) {
         return database == 0 || !isCluster() || databases.contains(database);
     }
 
     /** The servers of a Redis Cluster have said that there is a database of this number. */
-    void learnDatabase(int database) {
+    void addDatabase(int database) {
         databases.add(database);
     }
 
-    LongSupplier clock() {
-        return clock;
+    LongSupplier nanoClock() {
+        return nanoClock;
     }
 
     /** How long failures are retried. */
-    Duration patience() {
+    Duration retryTimeout() {
         return deployment.timeout();
     }
 
-    /** The distance of the farthest server that is connected. */
-    Distance distance() {
+    /** The longest round-trip time to any connected server. */
+    RoundTripTime roundTripTime() {
         synchronized (nodes) {
-            return nodes.values().stream().map(ReadConnection::distance).reduce(Distance.NONE, Distance::max);
+            return nodes.values().stream()
+                    .map(ReadConnection::roundTripTime)
+                    .reduce(RoundTripTime.ZERO, RoundTripTime::max);
         }
     }
 
-    void readingBegins() {
-        readings.incrementAndGet();
+    void onReadStarted() {
+        activeReads.incrementAndGet();
     }
 
-    void readingEnds() {
-        readings.decrementAndGet();
+    void onReadFinished() {
+        activeReads.decrementAndGet();
     }
 
     /** How many bytes each of the readings that are under way may ask for in a round. */
     long bytesPerRound() {
-        return MOST_BYTES / Math.max(1, readings.get());
+        return MAX_IN_FLIGHT_BYTES / Math.max(1, activeReads.get());
     }
 
     /** The names of all shards that have keys. */
@@ -186,7 +188,7 @@ final class Side implements AutoCloseable {
 
     /** A connection to the current primary of a shard. */
     ReadConnection primary(String shard, int database) throws InterruptedException {
-        return node(addressOf(shard), database);
+        return connection(addressOf(shard), database);
     }
 
     /** @throws RedisException if the shard has no primary */
@@ -223,9 +225,9 @@ final class Side implements AutoCloseable {
     }
 
     /** Makes the watcher check a server that behaved unexpectedly. */
-    void suspect(NodeAddress node, String why) {
+    void suspect(NodeAddress node, String reason) {
         if (watcher != null) {
-            watcher.suspect(node, why);
+            watcher.suspect(node, reason);
         }
     }
 
@@ -234,19 +236,19 @@ final class Side implements AutoCloseable {
      *
      * @throws RedisException if it cannot be made
      */
-    ReadConnection node(NodeAddress address, int database) throws InterruptedException {
-        Place place = new Place(address, database);
+    ReadConnection connection(NodeAddress address, int database) throws InterruptedException {
+        ConnectionKey endpoint = new ConnectionKey(address, database);
         synchronized (nodes) {
-            ReadConnection known = nodes.get(place);
+            ReadConnection known = nodes.get(endpoint);
             if (known != null && known.isOpen()) {
                 return known;
             }
             if (closed) {
                 throw new RedisException("the comparison has ended");
             }
-            ReadConnection made = ReadConnection.open(loops, deployment, address, database, clock);
-            nodes.put(place, made);
-            return made;
+            ReadConnection opened = ReadConnection.open(loops, deployment, address, database, nanoClock);
+            nodes.put(endpoint, opened);
+            return opened;
         }
     }
 
@@ -254,11 +256,11 @@ final class Side implements AutoCloseable {
     void disconnect(int database) {
         synchronized (nodes) {
             nodes.entrySet().removeIf(entry -> {
-                boolean left = entry.getKey().database() == database;
-                if (left) {
+                boolean matches = entry.getKey().database() == database;
+                if (matches) {
                     entry.getValue().close();
                 }
-                return left;
+                return matches;
             });
         }
     }

@@ -2,7 +2,7 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.HashKey;
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisException;
@@ -14,12 +14,15 @@ import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Reads many keys of one database of one side together: in rounds, each of which asks all servers side by side. Thread-safe. */
+/**
+ * Reads many keys of one database at the source or the target of a comparison. It works in rounds, each of which pipelines the keys' next
+ * commands to all servers in parallel. Thread-safe.
+ */
 final class SideReader {
     /* If a key's slot moves, its server is lost, or its type changes during the reading, the key is read again from the beginning
      * at its current node. A lasting failure ends the run, since an unread key cannot be judged. */
 
-    private static final int MOST_RESTARTS = 8;
+    private static final int MAX_RESTARTS = 8;
     private static final int WEIGHT_OF_EARLIER_STRINGS = 16;
 
     private final Side side;
@@ -29,7 +32,7 @@ final class SideReader {
     private final HashKey hashKey;
 
     /** The mean length of the first page of the latest strings. Nothing tells a string's length before it is read. */
-    private volatile long usualString = StringContent.FIRST_BYTES;
+    private volatile long expectedStringBytes = StringContentReader.FIRST_BYTES;
 
     /**
      * @param streamCounters whether to look at what only servers since 7.0 count of streams
@@ -45,16 +48,16 @@ final class SideReader {
 
     /** A key that is being read. */
     private static final class Pending {
-        KeyReading<?> reading;
+        KeyReadState<?> reading;
         int restarts;
         boolean finished;
 
         @Nullable
         Redirect redirect;
 
-        List<ReadCommand> asked = List.of();
+        List<ReadCommand> sentCommands = List.of();
 
-        Pending(KeyReading<?> reading) {
+        Pending(KeyReadState<?> reading) {
             this.reading = reading;
         }
 
@@ -65,38 +68,39 @@ final class SideReader {
         }
     }
 
-    Distance distance() {
-        return side.distance();
+    RoundTripTime roundTripTime() {
+        return side.roundTripTime();
     }
 
     /** The states of the keys, in their order. */
-    List<KeyState> states(List<byte[]> keys) throws InterruptedException {
+    List<KeyState> readStates(List<byte[]> keys) throws InterruptedException {
         List<KeyState> states = new ArrayList<>(keys.size());
         long strings = 0;
         long bytes = 0;
-        for (KeyReading<ValueDigest> reading : read(keys, key -> new ValueDigest(key.hash()))) {
+        for (KeyReadState<ValueDigest> reading : read(keys, key -> new ValueDigest(key.newHasher()))) {
             states.add(new KeyState(
                     reading.type(),
                     reading.expiry(),
                     reading.elements(),
-                    reading.readAt(),
-                    reading.isWhole(),
+                    reading.readAtMillis(),
+                    reading.isComplete(),
                     reading.size()));
             if (reading.type().equals("string")) {
                 strings++;
-                bytes += Math.min(reading.elementsRead(), StringContent.FIRST_BYTES);
+                bytes += Math.min(reading.elementsRead(), StringContentReader.FIRST_BYTES);
             }
         }
-        usualString = (bytes + usualString * WEIGHT_OF_EARLIER_STRINGS) / (strings + WEIGHT_OF_EARLIER_STRINGS);
+        expectedStringBytes =
+                (bytes + expectedStringBytes * WEIGHT_OF_EARLIER_STRINGS) / (strings + WEIGHT_OF_EARLIER_STRINGS);
         return states;
     }
 
     /** The keys that do not exist. */
     List<byte[]> missing(List<byte[]> keys) throws InterruptedException {
-        List<KeyReading<ElementSink>> readings = new ArrayList<>(keys.size());
-        keys.forEach(key -> readings.add(KeyReading.ofPresence(key, hashKey)));
+        List<KeyReadState<ElementSink>> readings = new ArrayList<>(keys.size());
+        keys.forEach(key -> readings.add(KeyReadState.ofPresence(key, hashKey)));
         List<byte[]> missing = new ArrayList<>();
-        for (KeyReading<ElementSink> reading : read(readings)) {
+        for (KeyReadState<ElementSink> reading : read(readings)) {
             if (reading.isAbsent()) {
                 missing.add(reading.key());
             }
@@ -106,65 +110,67 @@ final class SideReader {
 
     /**
      * Reads keys, in their order. One that never stays the same for long enough is given up, and
-     * {@link KeyReading#isWhole} says so.
+     * {@link KeyReadState#isComplete} says so.
      *
      * @param sinks makes what takes the elements of one reading
      * @throws SyncException if a server refuses, or does not answer for longer than the deployment's timeout
      */
-    <E extends ElementSink> List<KeyReading<E>> read(List<byte[]> keys, Function<HashKey, E> sinks)
+    <E extends ElementSink> List<KeyReadState<E>> read(List<byte[]> keys, Function<HashKey, E> sinks)
             throws InterruptedException {
-        List<KeyReading<E>> readings = new ArrayList<>(keys.size());
-        keys.forEach(key -> readings.add(KeyReading.of(key, hashKey, sinks)));
+        List<KeyReadState<E>> readings = new ArrayList<>(keys.size());
+        keys.forEach(key -> readings.add(KeyReadState.of(key, hashKey, sinks)));
         return read(readings);
     }
 
     @SuppressWarnings("unchecked") // a fresh reading is of the same kind
-    private <E extends ElementSink> List<KeyReading<E>> read(List<KeyReading<E>> readings) throws InterruptedException {
-        if (!side.has(database)) {
-            readings.forEach(KeyReading::absent);
+    private <E extends ElementSink> List<KeyReadState<E>> read(List<KeyReadState<E>> readings)
+            throws InterruptedException {
+        if (!side.hasDatabase(database)) {
+            readings.forEach(KeyReadState::markAbsent);
             return readings;
         }
         List<Pending> all = new ArrayList<>(readings.size());
         readings.forEach(reading -> all.add(new Pending(reading)));
         finish(new ArrayList<>(all));
-        return all.stream().map(pending -> (KeyReading<E>) pending.reading).toList();
+        return all.stream().map(pending -> (KeyReadState<E>) pending.reading).toList();
     }
 
-    private void finish(List<Pending> left) throws InterruptedException {
+    private void finish(List<Pending> unfinished) throws InterruptedException {
         Retries retries = new Retries(side);
-        side.readingBegins();
+        side.onReadStarted();
         try {
-            while (!left.isEmpty()) {
-                String failure = round(left);
-                left.removeIf(pending -> pending.finished);
+            while (!unfinished.isEmpty()) {
+                String failure = runRound(unfinished);
+                unfinished.removeIf(pending -> pending.finished);
                 if (failure == null) {
-                    retries.worked();
+                    retries.onSuccess();
                 } else {
-                    retries.failed(failure);
+                    retries.backOffOrThrow(failure);
                 }
             }
         } finally {
-            side.readingEnds();
+            side.onReadFinished();
         }
     }
 
     /** Advances as many keys as the round has room for. Returns a failure as text; null if there was none. */
-    private @Nullable String round(List<Pending> left) throws InterruptedException {
+    private @Nullable String runRound(List<Pending> unfinished) throws InterruptedException {
         String failure = null;
         Map<NodeAddress, Batch> batches = new LinkedHashMap<>();
-        long room = side.bytesPerRound();
-        for (int i = 0; i < left.size() && room > 0; i++) {
-            Pending pending = left.get(i);
+        long bytesLeft = side.bytesPerRound();
+        for (int i = 0; i < unfinished.size() && bytesLeft > 0; i++) {
+            Pending pending = unfinished.get(i);
             try {
                 Redirect redirect = pending.redirect;
-                NodeAddress named = redirect == null ? null : redirect.address();
-                NodeAddress at = named == null ? side.route(pending.reading.key()) : side.translated(named);
-                Batch batch = batches.get(at);
+                NodeAddress redirectAddress = redirect == null ? null : redirect.address();
+                NodeAddress owner =
+                        redirectAddress == null ? side.route(pending.reading.key()) : side.translated(redirectAddress);
+                Batch batch = batches.get(owner);
                 if (batch == null) {
-                    batch = new Batch(at);
-                    batches.put(at, batch);
+                    batch = new Batch(owner);
+                    batches.put(owner, batch);
                 }
-                room -= batch.add(pending, room);
+                bytesLeft -= batch.add(pending, bytesLeft);
             } catch (RedisException e) {
                 failure = e.getMessage();
             }
@@ -183,10 +189,10 @@ final class SideReader {
     private final class Batch {
         private final NodeAddress address;
         private final List<Pending> keys = new ArrayList<>();
-        private final List<Pending> timed = new ArrayList<>();
+        private final List<Pending> needingServerTime = new ArrayList<>();
         private final List<ReadCommand> commands = new ArrayList<>();
-        private final Clock before = new Clock();
-        private final Clock after = new Clock();
+        private final ServerTime before = new ServerTime();
+        private final ServerTime after = new ServerTime();
         private @Nullable ReadConnection node;
         private @Nullable RedisException unreachable;
         private @Nullable Pipeline pipeline;
@@ -194,44 +200,44 @@ final class SideReader {
         Batch(NodeAddress address) throws InterruptedException {
             this.address = address;
             try {
-                node = side.node(address, database);
+                node = side.connection(address, database);
             } catch (RedisException e) {
                 unreachable = e;
             }
         }
 
         /** Adds the next commands of a key, and returns the bytes that they ask for. */
-        long add(Pending pending, long room) {
+        long add(Pending pending, long bytesLeft) {
             if (node == null) {
                 keys.add(pending);
                 return 0;
             }
-            boolean first = pending.reading.wantsClock();
-            pending.asked = pending.reading.next(
+            boolean first = pending.reading.needsServerTime();
+            pending.sentCommands = pending.reading.nextCommands(
                     node.traits().limitedTo(fieldExpiry, streamCounters),
-                    Allowance.of(room, node.distance(), usualString));
-            if (pending.asked.isEmpty()) {
+                    ReadBudget.of(bytesLeft, node.roundTripTime(), expectedStringBytes));
+            if (pending.sentCommands.isEmpty()) {
                 pending.finished = true;
                 return 0;
             }
             keys.add(pending);
             if (first) {
-                timed.add(pending);
+                needingServerTime.add(pending);
             }
-            for (ReadCommand ask : pending.asked) {
+            for (ReadCommand readCommand : pending.sentCommands) {
                 if (pending.redirect != null && pending.redirect.asking()) {
                     commands.add(ReadCommand.asking());
                 }
-                commands.add(ask);
+                commands.add(readCommand);
             }
-            return ReadCommand.expectedBytes(pending.asked);
+            return ReadCommand.expectedBytes(pending.sentCommands);
         }
 
         void addPipeline(List<Pipeline> pipelines) {
             if (node != null) {
-                if (!timed.isEmpty()) {
-                    commands.add(0, before.ask());
-                    commands.add(after.ask());
+                if (!needingServerTime.isEmpty()) {
+                    commands.add(0, before.command());
+                    commands.add(after.command());
                 }
                 pipeline = new Pipeline(node, commands);
                 pipelines.add(pipeline);
@@ -247,7 +253,7 @@ final class SideReader {
                 keys.forEach(pending -> pending.restart(null));
                 return lost.getMessage();
             }
-            timed.forEach(pending -> pending.reading.clock(before.millis, after.millis));
+            needingServerTime.forEach(pending -> pending.reading.setServerTime(before.millis, after.millis));
             String failure = null;
             for (Pending pending : keys) {
                 String problem = handleRefusals(address, pending);
@@ -260,16 +266,17 @@ final class SideReader {
     /** Handles the error replies to one key's commands. Returns a failure as text; null if there was none. */
     private @Nullable String handleRefusals(NodeAddress address, Pending pending) {
         String refusal = null;
-        String command = "";
-        for (ReadCommand ask : pending.asked) {
-            String problem = ask.refusal();
-            if (problem != null && (!ask.isOptional() || ErrorCode.of(problem).isPassingForReads())) {
+        String commandName = "";
+        for (ReadCommand readCommand : pending.sentCommands) {
+            String problem = readCommand.refusal();
+            if (problem != null
+                    && (!readCommand.isOptional() || ErrorCode.of(problem).isTransientForReads())) {
                 refusal = problem;
-                command = ask.commandName();
+                commandName = readCommand.commandName();
                 break;
             }
         }
-        pending.asked = List.of();
+        pending.sentCommands = List.of();
         if (refusal == null) {
             return null;
         }
@@ -281,19 +288,19 @@ final class SideReader {
         }
         if (hasChanged(refusal)) {
             pending.restart(pending.redirect);
-            pending.finished = ++pending.restarts > MOST_RESTARTS;
+            pending.finished = ++pending.restarts > MAX_RESTARTS;
             return null;
         }
-        if (ErrorCode.of(refusal).isPassingForReads()) {
+        if (ErrorCode.of(refusal).isTransientForReads()) {
             side.suspect(address, "it answers " + refusal);
             pending.restart(null);
             return address + " answers " + refusal;
         }
-        String next = ErrorCode.of(refusal) == ErrorCode.NOPERM
-                ? "; grant the user +" + command + " and the permission to read all keys (%R~*)"
+        String advice = ErrorCode.of(refusal) == ErrorCode.NOPERM
+                ? "; grant the user +" + commandName + " and the permission to read all keys (%R~*)"
                 : "";
-        throw new SyncException(
-                "The " + side + " cannot be read: " + address + " answers " + command + " with " + refusal + next);
+        throw new SyncException("The " + side + " cannot be read: " + address + " answers " + commandName + " with "
+                + refusal + advice);
     }
 
     /** Whether the key's type or content changed during the reading. */
@@ -303,16 +310,17 @@ final class SideReader {
     }
 
     /** Reads the server's clock. */
-    private static final class Clock {
+    private static final class ServerTime {
         private static final long MICROS_PER_MILLI = 1_000;
         private long millis;
 
-        ReadCommand ask() {
-            return ReadCommand.of(this::take, "TIME");
+        ReadCommand command() {
+            return ReadCommand.of(this::onPart, "TIME");
         }
 
-        private void take(@Nullable ByteBuffer text, int depth, int index) {
+        private void onPart(@Nullable ByteBuffer text, int depth, int index) {
             long number = Long.parseLong(ReadConnection.text(text));
+            // TIME returns seconds, then microseconds.
             millis = index == 0 ? number * MICROS_PER_MILLI : millis + number / MICROS_PER_MILLI;
         }
     }

@@ -12,21 +12,21 @@ final class StreamedReply {
      * large element needs room there. */
 
     /** Takes the pieces of a reply, on the thread that reads the connection. */
-    interface Tokens {
+    interface ReplyHandler {
         /**
          * @param bytes valid only during the call; null for a null reply
          * @param depth 0 outside any array, 1 within an array, 2 within a nested one
-         * @param index its place in its array
+         * @param index its index in its array
          */
-        void text(@Nullable ByteBuffer bytes, int depth, int index);
+        void onText(@Nullable ByteBuffer bytes, int depth, int index);
 
-        /** A number, with its place as for {@link #text}. */
-        default void number(long number, int depth, int index) {
+        /** An integer, with depth and index as for a text. */
+        default void onNumber(long onNumber, int depth, int index) {
             throw new IllegalStateException("A server told a number where none was expected");
         }
 
         /** An array within the outermost one is complete; depth and index are those of its elements' array. */
-        default void end(int depth, int index) {}
+        default void onArrayEnd(int depth, int index) {}
     }
 
     private static final int OUTERMOST = 1;
@@ -41,13 +41,13 @@ final class StreamedReply {
     private int to;
 
     /** The length of the string that comes next; -1 if a line does. */
-    private int announced = -1;
+    private int bulkLength = -1;
 
     /** Collects a string that does not fit into the window. */
     private @Nullable ByteBuf large;
 
-    private int[] left = new int[4];
-    private int[] sizes = new int[4];
+    private int[] remainingByDepth = new int[4];
+    private int[] sizeByDepth = new int[4];
     private int depth;
 
     /**
@@ -57,8 +57,8 @@ final class StreamedReply {
      */
     boolean read(ByteBuf in, ReadCommand command) {
         while (true) {
-            if (announced < 0 ? line(command) : string(in, command.tokens())) {
-                if (depth == 0 && announced < 0) {
+            if (bulkLength < 0 ? readLine(command) : readString(in, command.handler())) {
+                if (depth == 0 && bulkLength < 0) {
                     return true;
                 }
             } else if (in.isReadable()) {
@@ -92,7 +92,7 @@ final class StreamedReply {
         to = kept + count;
     }
 
-    private boolean line(ReadCommand command) {
+    private boolean readLine(ReadCommand command) {
         int start = from + 1;
         int end = start;
         while (end < to && window[end] != '\r') {
@@ -104,33 +104,33 @@ final class StreamedReply {
         require(window[end + 1] == '\n');
         byte type = window[from];
         from = end + LINE_END;
-        Tokens tokens = command.tokens();
+        ReplyHandler handler = command.handler();
         switch (type) {
-            case '+' -> text(tokens, view.limit(end).position(start));
+            case '+' -> emitText(handler, view.limit(end).position(start));
             case '-' -> {
-                command.refused(new String(window, start, end - start, StandardCharsets.UTF_8));
-                taken(tokens);
+                command.setRefusal(new String(window, start, end - start, StandardCharsets.UTF_8));
+                completeElement(handler);
             }
             case ':' -> {
-                tokens.number(number(start, end), depth, index());
-                taken(tokens);
+                handler.onNumber(parseNumber(start, end), depth, index());
+                completeElement(handler);
             }
             default -> {
-                long length = number(start, end);
+                long length = parseNumber(start, end);
                 require((type == '$' || type == '*') && length >= -1 && length <= Integer.MAX_VALUE - LINE_END);
                 if (length < 0) {
-                    text(tokens, null);
+                    emitText(handler, null);
                 } else if (type == '$') {
-                    announced = (int) length;
+                    bulkLength = (int) length;
                 } else {
-                    open(tokens, (int) length);
+                    openArray(handler, (int) length);
                 }
             }
         }
         return true;
     }
 
-    private long number(int start, int end) {
+    private long parseNumber(int start, int end) {
         boolean negative = window[start] == '-';
         int at = negative ? start + 1 : start;
         long number = 0;
@@ -142,19 +142,19 @@ final class StreamedReply {
         return negative ? -number : number;
     }
 
-    private boolean string(ByteBuf in, Tokens tokens) {
-        int bytes = announced + LINE_END;
+    private boolean readString(ByteBuf in, ReplyHandler handler) {
+        int bytes = bulkLength + LINE_END;
         if (bytes > to - from) {
-            return bytes > WINDOW_BYTES && largeString(in, tokens, bytes);
+            return bytes > WINDOW_BYTES && readLargeString(in, handler, bytes);
         }
-        int end = from + announced;
+        int end = from + bulkLength;
         require(window[end] == '\r' && window[end + 1] == '\n');
-        text(tokens, view.limit(end).position(from));
+        emitText(handler, view.limit(end).position(from));
         from += bytes;
         return true;
     }
 
-    private boolean largeString(ByteBuf in, Tokens tokens, int bytes) {
+    private boolean readLargeString(ByteBuf in, ReplyHandler handler, int bytes) {
         if (large == null) {
             large = in.alloc().directBuffer(bytes).writeBytes(window, from, to - from);
             from = to;
@@ -163,8 +163,8 @@ final class StreamedReply {
         if (large.readableBytes() < bytes) {
             return false;
         }
-        require(large.getByte(announced) == '\r' && large.getByte(announced + 1) == '\n');
-        text(tokens, large.nioBuffer(0, announced));
+        require(large.getByte(bulkLength) == '\r' && large.getByte(bulkLength + 1) == '\n');
+        emitText(handler, large.nioBuffer(0, bulkLength));
         release();
         return true;
     }
@@ -175,40 +175,40 @@ final class StreamedReply {
         }
     }
 
-    private void text(Tokens tokens, @Nullable ByteBuffer bytes) {
-        announced = -1;
-        tokens.text(bytes, depth, index());
-        taken(tokens);
+    private void emitText(ReplyHandler handler, @Nullable ByteBuffer bytes) {
+        bulkLength = -1;
+        handler.onText(bytes, depth, index());
+        completeElement(handler);
     }
 
-    private void open(Tokens tokens, int count) {
+    private void openArray(ReplyHandler handler, int count) {
         depth++;
-        if (depth == left.length) {
-            left = Arrays.copyOf(left, 2 * depth);
-            sizes = Arrays.copyOf(sizes, 2 * depth);
+        if (depth == remainingByDepth.length) {
+            remainingByDepth = Arrays.copyOf(remainingByDepth, 2 * depth);
+            sizeByDepth = Arrays.copyOf(sizeByDepth, 2 * depth);
         }
-        left[depth] = count;
-        sizes[depth] = count;
-        closeWhatIsFull(tokens);
+        remainingByDepth[depth] = count;
+        sizeByDepth[depth] = count;
+        closeCompletedArrays(handler);
     }
 
     private int index() {
-        return depth == 0 ? 0 : sizes[depth] - left[depth];
+        return depth == 0 ? 0 : sizeByDepth[depth] - remainingByDepth[depth];
     }
 
-    private void taken(Tokens tokens) {
+    private void completeElement(ReplyHandler handler) {
         if (depth > 0) {
-            left[depth]--;
-            closeWhatIsFull(tokens);
+            remainingByDepth[depth]--;
+            closeCompletedArrays(handler);
         }
     }
 
-    private void closeWhatIsFull(Tokens tokens) {
-        while (depth > 0 && left[depth] == 0) {
+    private void closeCompletedArrays(ReplyHandler handler) {
+        while (depth > 0 && remainingByDepth[depth] == 0) {
             depth--;
             if (depth >= OUTERMOST) {
-                tokens.end(depth, index());
-                left[depth]--;
+                handler.onArrayEnd(depth, index());
+                remainingByDepth[depth]--;
             }
         }
     }

@@ -1,15 +1,15 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.sync.verify.BothSides.Both;
+import dev.lockstep.sync.verify.PairedReader.Both;
 import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A key whose two sides differed, with its state from one reading to the next. Not thread-safe. */
+/** A key that differed between source and target, and is read repeatedly until it has a verdict. Not thread-safe. */
 final class Suspect {
-    /* The two sides are not read at the same moment, and a copy lags. So different readings prove nothing while a client writes. A
-     * difference is proved when both sides stay unchanged and different for longer than the copy lags: a fifth of the patience. A
-     * key that keeps changing until the patience is over is unsettled. */
+    /* The two sides are not read at the same moment, and a copy lags. So different reads prove nothing while a client writes. A difference
+     * is proved when both sides stay unchanged and different for longer than the copy lags: a fifth of the timeout. A key that keeps
+     * changing until the timeout is unsettled. */
 
     enum Verdict {
         /** Both sides hold the same. */
@@ -22,34 +22,34 @@ final class Suspect {
         UNSETTLED
     }
 
-    private static final Set<String> UNDERSTOOD = Set.of("string", "list", "set", "hash", "zset", "stream");
-    private static final int SHARE_OF_PATIENCE = 5;
-    private static final long FIRST_PAUSE = 50_000_000;
-    private static final long LONGEST_PAUSE = 1_000_000_000;
+    private static final Set<String> KNOWN_TYPES = Set.of("string", "list", "set", "hash", "zset", "stream");
+    private static final int STABLE_TIME_DIVISOR = 5;
+    private static final long INITIAL_BACKOFF_NANOS = 50_000_000;
+    private static final long MAX_BACKOFF_NANOS = 1_000_000_000;
 
     private final byte[] key;
-    private final long patience;
-    private long since;
-    private long unchangedSince;
-    private long pause = FIRST_PAUSE;
-    private long nextReading;
+    private final long timeoutNanos;
+    private long firstReadNanos;
+    private long unchangedSinceNanos;
+    private long backoffNanos = INITIAL_BACKOFF_NANOS;
+    private long nextReadNanos;
     private @Nullable Both<KeyState> states;
     private Set<Difference.Kind> kinds = Set.of();
 
-    /** @param patience in nanoseconds: how long the key may keep changing */
-    Suspect(byte[] key, long patience, long now) {
+    /** @param timeoutNanos how long the key may keep changing */
+    Suspect(byte[] key, long timeoutNanos, long nowNanos) {
         this.key = key;
-        this.patience = patience;
-        this.nextReading = now;
+        this.timeoutNanos = timeoutNanos;
+        this.nextReadNanos = nowNanos;
     }
 
     byte[] key() {
         return key;
     }
 
-    /** When the next reading is due, by the clock of {@code now}. */
-    long nextReading() {
-        return nextReading;
+    /** When the next read is due. */
+    long nextReadNanos() {
+        return nextReadNanos;
     }
 
     /** How the sides differed at the last reading. */
@@ -65,37 +65,37 @@ final class Suspect {
     /**
      * Judges the key by a new reading.
      *
-     * @param began when the reading began; a large value takes a while
-     * @param now when it had been read
+     * @param readStartNanos when the reading began; a large value takes a while
+     * @param nowNanos when it had been read
      */
-    Verdict look(KeyState sourceNow, KeyState targetNow, long began, long now) {
+    Verdict evaluate(KeyState sourceNow, KeyState targetNow, long readStartNanos, long nowNanos) {
         if (states == null) {
-            since = now;
+            firstReadNanos = nowNanos;
         }
         boolean unchanged = states != null && sourceNow.sameAs(states.source()) && targetNow.sameAs(states.target());
         states = new Both<>(sourceNow, targetNow);
         kinds = KeyState.differences(sourceNow, targetNow);
-        if (kinds.isEmpty() && sourceNow.steady() && targetNow.steady()) {
+        if (kinds.isEmpty() && sourceNow.isComplete() && targetNow.isComplete()) {
             return Verdict.EQUAL;
         }
         if (!unchanged) {
-            unchangedSince = now;
-            if (now - since >= patience) {
+            unchangedSinceNanos = nowNanos;
+            if (nowNanos - firstReadNanos >= timeoutNanos) {
                 return Verdict.UNSETTLED;
             }
         }
-        long enough = unchangedSince + patience / SHARE_OF_PATIENCE;
-        if (unchanged && began >= enough) {
+        long stableAtNanos = unchangedSinceNanos + timeoutNanos / STABLE_TIME_DIVISOR;
+        if (unchanged && readStartNanos >= stableAtNanos) {
             return differsOnlyInDump() ? Verdict.UNSETTLED : Verdict.DIFFERENT;
         }
-        nextReading = Math.min(now + pause, Math.max(now, enough));
-        pause = Math.min(2 * pause, LONGEST_PAUSE);
+        nextReadNanos = Math.min(nowNanos + backoffNanos, Math.max(nowNanos, stableAtNanos));
+        backoffNanos = Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS);
         return Verdict.AGAIN;
     }
 
     /** Whether only the DUMP payloads of an unknown type differ. The values may still be equal. */
     boolean differsOnlyInDump() {
         return kinds.equals(Set.of(Difference.Kind.VALUE))
-                && !UNDERSTOOD.contains(states().source().type());
+                && !KNOWN_TYPES.contains(states().source().type());
     }
 }

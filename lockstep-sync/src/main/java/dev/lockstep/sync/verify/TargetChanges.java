@@ -1,9 +1,9 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.sync.internal.server.ChangeFeed;
-import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ChangeFeed;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisException;
@@ -20,31 +20,34 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/** Marks each key that the target reports as changed: by the copy, another client, an expiry or an eviction. */
+/**
+ * Uses CLIENT TRACKING to collect the keys that change in the target (by the copy, another client, an expiry or an eviction), so that a
+ * running comparison reads them again.
+ */
 final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
 
     /** Commands that client tracking does not report. The copy sends one of them only after a SWAPDB of the source. */
-    private final Set<String> unreported;
+    private final Set<String> untrackedCommands;
 
     private final Side target;
-    private final MarkedKeys marks;
+    private final RecheckKeys dirtyKeys;
     private final BitSet slots;
     private final List<ChangeFeed> feeds = new ArrayList<>();
     private Set<NodeAddress> primaries = Set.of();
     /** The shards that it does not listen to, because they have only other slots. */
-    private final Set<String> unheard = new HashSet<>();
+    private final Set<String> untrackedShards = new HashSet<>();
 
-    private Map<String, Long> calls = Map.of();
+    private Map<String, Long> initialCallCounts = Map.of();
 
     /**
      * @param slots in which the target has the compared keys
      * @param allKeys false if other applications may use the target's other keys, and read their own streams
      */
-    TargetChanges(Side target, MarkedKeys marks, BitSet slots, boolean allKeys) {
+    TargetChanges(Side target, RecheckKeys dirtyKeys, BitSet slots, boolean allKeys) {
         this.slots = slots;
-        this.unreported = allKeys ? Set.of("swapdb", "xreadgroup", "xautoclaim") : Set.of("swapdb");
+        this.untrackedCommands = allKeys ? Set.of("swapdb", "xreadgroup", "xautoclaim") : Set.of("swapdb");
         this.target = target;
-        this.marks = marks;
+        this.dirtyKeys = dirtyKeys;
     }
 
     /** @throws OperatorNeededException if a primary refuses client tracking */
@@ -53,63 +56,64 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
         for (NodeAddress primary : primariesWithSlots()) {
             feeds.add(ChangeFeed.tracking(access, primary, this));
         }
-        calls = new SideFacts(target).calls(unreported);
+        initialCallCounts = new SideInspector(target).callCounts(untrackedCommands);
     }
 
     private Collection<NodeAddress> primariesWithSlots() throws RetryLaterException, InterruptedException {
-        Set<NodeAddress> heard = new HashSet<>(primaries);
+        Set<NodeAddress> tracked = new HashSet<>(primaries);
         if (slots.cardinality() < KeySlot.COUNT) {
-            unheard.addAll(target.shards());
-            new SideFacts(target).shardsWith(slots).forEach(unheard::remove);
+            untrackedShards.addAll(target.shards());
+            new SideInspector(target).shardsWith(slots).forEach(untrackedShards::remove);
         }
         try {
-            unheard.forEach(shard -> heard.remove(target.addressOf(shard)));
-            return heard;
+            untrackedShards.forEach(shard -> tracked.remove(target.addressOf(shard)));
+            return tracked;
         } catch (RedisException e) {
             throw new RetryLaterException(String.valueOf(e.getMessage()));
         }
     }
 
-    /** A server closes a connection that rests for longer than its {@code timeout}. */
-    void keepOpen() {
+    /** A server closes a connection that is idle for longer than its {@code timeout}. */
+    void keepAlive() {
         for (ChangeFeed feed : feeds) {
             CompletableFuture<Void> unused = feed.fence();
         }
     }
 
-    /** Returns when each change that the target has made so far has set its mark. */
+    /** Returns when every change that the target has made so far has been collected. */
     void awaitAll() throws InterruptedException {
         CompletableFuture<Void> fences =
                 CompletableFuture.allOf(feeds.stream().map(ChangeFeed::fence).toArray(CompletableFuture<?>[]::new));
-        if (!new SideFacts(target).calls(unreported).equals(calls)) {
-            marks.loseTrack("a client called SWAPDB, XREADGROUP or XAUTOCLAIM at the target");
+        if (!new SideInspector(target).callCounts(untrackedCommands).equals(initialCallCounts)) {
+            dirtyKeys.markTrackingLost("a client called SWAPDB, XREADGROUP or XAUTOCLAIM at the target");
         }
         try {
-            fences.get(target.patience().toNanos(), TimeUnit.NANOSECONDS);
+            fences.get(target.retryTimeout().toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            marks.loseTrack("a primary of the target did not answer");
+            dirtyKeys.markTrackingLost("a primary of the target did not answer");
         }
-        if (!unheard.isEmpty() && !Collections.disjoint(unheard, new SideFacts(target).shardsWith(slots))) {
-            marks.loseTrack("slots of the target have moved");
+        if (!untrackedShards.isEmpty()
+                && !Collections.disjoint(untrackedShards, new SideInspector(target).shardsWith(slots))) {
+            dirtyKeys.markTrackingLost("slots of the target have moved");
         }
         if (!target.primaries().equals(primaries)) {
-            marks.loseTrack("the target has other primaries now");
+            dirtyKeys.markTrackingLost("the target has other primaries now");
         }
     }
 
     @Override
-    public void key(byte[] key) {
-        marks.add(MarkedKeys.ANY_DATABASE, key);
+    public void onKeyChanged(byte[] key) {
+        dirtyKeys.add(RecheckKeys.ANY_DATABASE, key);
     }
 
     @Override
-    public void flushed() {
-        marks.loseTrack("a database of the target was flushed");
+    public void onFlush() {
+        dirtyKeys.markTrackingLost("a database of the target was flushed");
     }
 
     @Override
-    public void broken(String why) {
-        marks.loseTrack("the connection that reports the target's changes broke (" + why + ")");
+    public void onDisconnected(String reason) {
+        dirtyKeys.markTrackingLost("the connection that reports the target's changes broke (" + reason + ")");
     }
 
     @Override

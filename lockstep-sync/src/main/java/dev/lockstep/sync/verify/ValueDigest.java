@@ -4,18 +4,23 @@ import dev.lockstep.sync.internal.key.SipHash;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** The digest of what a key holds: per part, how many elements it has and the sum of their hashes. Not thread-safe. */
+/**
+ * The digest of a key's value. For each {@link Part} (such as its elements, or a stream's groups) it has the number of elements and the sum
+ * of their hashes. Not thread-safe.
+ */
 final class ValueDigest implements ElementSink {
     /* A sum does not depend on the order in which hashes and sets return their elements, which differs between servers and
      * encodings. Unlike an exclusive or, it notices an element that is returned twice. Where order counts, as in a list, the
      * position is the element's name. Each run has a new random hash key, so two values with the same sum cannot be prepared. */
 
-    private static final int WORDS = 3;
+    /** The low and the high half of the 128-bit sum, and the element count. */
+    private static final int LONGS_PER_PART = 3;
+
     private static final int PARTS = Part.values().length;
 
     private final SipHash hash;
-    private final long[] sums = new long[WORDS * PARTS];
-    private @Nullable StreamReaders readers;
+    private final long[] sums = new long[LONGS_PER_PART * PARTS];
+    private @Nullable StreamConsumers consumers;
     private long latestName;
 
     ValueDigest(SipHash hash) {
@@ -25,45 +30,45 @@ final class ValueDigest implements ElementSink {
     @Override
     public void add(Part part, long nameHigh, long nameLow, long bodyHigh, long bodyLow) {
         hash.reset();
-        hash.add(part.place);
+        hash.add(part.index);
         hash.add(nameHigh);
         hash.add(nameLow);
         hash.add(bodyHigh);
         hash.add(bodyLow);
         hash.finish();
-        int at = WORDS * part.place;
-        long low = sums[at] + hash.low();
-        sums[at + 1] += hash.high() + (Long.compareUnsigned(low, sums[at]) < 0 ? 1 : 0);
-        sums[at] = low;
-        sums[at + 2]++;
+        int base = LONGS_PER_PART * part.index;
+        long low = sums[base] + hash.low();
+        sums[base + 1] += hash.high() + (Long.compareUnsigned(low, sums[base]) < 0 ? 1 : 0);
+        sums[base] = low;
+        sums[base + 2]++;
         latestName = nameLow;
         if (part == Part.CONSUMER) {
-            readers().consumer(nameLow);
+            consumers().addConsumer(nameLow);
         }
     }
 
     @Override
-    public void delivered(long times) {
-        readers().delivered(latestName, times);
+    public void setDeliveryCount(long count) {
+        consumers().setDeliveryCount(latestName, count);
     }
 
     /** Made on demand, since few keys are streams. */
-    StreamReaders readers() {
-        if (readers == null) {
-            readers = new StreamReaders();
+    StreamConsumers consumers() {
+        if (consumers == null) {
+            consumers = new StreamConsumers();
         }
-        return readers;
+        return consumers;
     }
 
     /** How many elements a part has. */
     long count(Part part) {
-        return sums[WORDS * part.place + 2];
+        return sums[LONGS_PER_PART * part.index + 2];
     }
 
     /** Whether a part holds the same elements. */
     boolean sameAs(ValueDigest other, Part part) {
-        int from = WORDS * part.place;
-        return Arrays.equals(sums, from, from + WORDS, other.sums, from, from + WORDS);
+        int from = LONGS_PER_PART * part.index;
+        return Arrays.equals(sums, from, from + LONGS_PER_PART, other.sums, from, from + LONGS_PER_PART);
     }
 
     /** Whether all parts hold the same elements. */

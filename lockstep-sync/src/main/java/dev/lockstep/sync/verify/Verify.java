@@ -4,7 +4,7 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.key.KeyMap;
+import dev.lockstep.sync.internal.key.KeyMapping;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
@@ -36,12 +36,12 @@ public final class Verify {
     private final Deployment target;
     private KeyFilter filter = KeyFilter.ALL;
     private Set<Integer> databases = Set.of();
-    private long rate;
-    private int named = 100;
+    private long maxKeysPerSecond;
+    private int maxReportedKeys = 100;
     private Duration patience = Duration.ofSeconds(10);
-    private KeyMap map = KeyMap.NONE;
+    private KeyMapping map = KeyMapping.NONE;
     private boolean fieldExpiry = true;
-    private boolean shared;
+    private boolean isTargetShared;
     private List<SlotRange> slots = List.of(SlotRange.ALL);
     private VerifyListener listener = now -> {};
 
@@ -108,7 +108,7 @@ public final class Verify {
      * has are no difference. The databases, patterns and mappings decide which of its keys count, as always.
      */
     public Verify sharedTarget() {
-        shared = true;
+        isTargetShared = true;
         return this;
     }
 
@@ -133,7 +133,7 @@ public final class Verify {
         return this;
     }
 
-    private Verify with(KeyMap other) {
+    private Verify with(KeyMapping other) {
         if (!settings().databasesOfUris().isEmpty()) {
             throw new IllegalArgumentException("Keys are mapped, and the URIs name databases (" + source.database()
                     + " and " + target.database() + "); leave these out, and use --databases and --map-database");
@@ -162,7 +162,7 @@ public final class Verify {
         if (keysPerSecond < 0) {
             throw new IllegalArgumentException("The rate is in keys per second, 0 for no limit; got " + keysPerSecond);
         }
-        rate = keysPerSecond;
+        maxKeysPerSecond = keysPerSecond;
         return this;
     }
 
@@ -171,11 +171,11 @@ public final class Verify {
      *
      * @throws IllegalArgumentException if it is negative
      */
-    public Verify named(int atMost) {
-        if (atMost < 0) {
-            throw new IllegalArgumentException("The number of keys to name is 0 or more; got " + atMost);
+    public Verify named(int maxKeys) {
+        if (maxKeys < 0) {
+            throw new IllegalArgumentException("The number of keys to name is 0 or more; got " + maxKeys);
         }
-        named = atMost;
+        maxReportedKeys = maxKeys;
         return this;
     }
 
@@ -239,12 +239,12 @@ public final class Verify {
                 target,
                 filter,
                 databases,
-                rate,
-                named,
+                maxKeysPerSecond,
+                maxReportedKeys,
                 patience,
                 map,
                 fieldExpiry,
-                shared,
+                isTargetShared,
                 SlotRange.toSet(slots),
                 listener);
     }

@@ -5,5 +5,5 @@ package dev.lockstep.sync.verify;
 public interface VerifyListener {
 
     /** Called about four times a second, on the thread that runs the comparison. An exception ends the run. */
-    void onProgress(VerifyProgress now);
+    void onProgress(VerifyProgress progress);
 }

@@ -9,8 +9,8 @@ import java.util.List;
  * @param keys how many keys of the source were compared
  * @param differing how many keys differ
  * @param unsettled how many keys could not be judged
- * @param differences keys that differ, up to the limit of {@link Verify#named}, in no particular order
- * @param unsettledKeys keys that could not be judged, up to the limit of {@link Verify#named}, and what differed last
+ * @param differences keys that differ, up to the limit of {@link Verify#maxReportedKeys}, in no particular order
+ * @param unsettledKeys keys that could not be judged, up to the limit of {@link Verify#maxReportedKeys}, and what differed last
  * @param functions what differs between the functions of both sides, in words
  * @param doubts why keys may have been overlooked, in words; usually none
  * @param elapsed how long it took

@@ -4,11 +4,11 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.RateLimiter;
-import dev.lockstep.sync.verify.BothSides.Both;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.verify.Difference.Finding;
 import dev.lockstep.sync.verify.Difference.Kind;
+import dev.lockstep.sync.verify.PairedReader.Both;
 import dev.lockstep.sync.verify.VerifyProgress.Phase;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.TopologyException;
@@ -38,8 +38,8 @@ import org.jspecify.annotations.Nullable;
 
 /** One comparison from its beginning to its end. Belongs to the thread that runs it, which also reports its progress. */
 final class VerifyRun implements AutoCloseable {
-    /* Per database: every key of the source is read on both sides and compared by digests. Then the target is searched for keys
-     * that the source does not have. Each key that seems to differ goes to the SuspectJudge, which alone gives verdicts. */
+    /* Per database: every key of the source is read on both sides and compared by digests. Then the target is searched for keys that the
+     * source does not have. Each key that seems to differ goes to the SuspectRechecker, which alone gives verdicts. */
 
     /** They serve only the topology watchers. */
     private static final int IO_THREADS = 2;
@@ -50,22 +50,22 @@ final class VerifyRun implements AutoCloseable {
     private final VerifySettings settings;
     private final HashKey hashKey;
 
-    private final long begun;
+    private final long startNanos;
     private final ExecutorService threads;
     private final RateLimiter rate;
-    private final Map<DatabasePair, BothSides> readers = new ConcurrentHashMap<>();
-    private final AtomicLong keys = new AtomicLong();
+    private final Map<DatabasePair, PairedReader> readers = new ConcurrentHashMap<>();
+    private final AtomicLong keysInPhase = new AtomicLong();
     private final AtomicLong differing = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
-    /** Written only by the judge's thread while that runs. */
+    /** Written only by the rechecker's thread while that runs. */
     private final List<Difference> differences = new ArrayList<>();
 
     private final List<Difference> unsettledKeys = new ArrayList<>();
-    private final List<String> doubts = new ArrayList<>();
+    private final List<String> coverageWarnings = new ArrayList<>();
     /** The databases of the target that have been searched for keys that the source lacks. */
-    private final Set<Integer> searched = new HashSet<>();
+    private final Set<Integer> searchedDatabases = new HashSet<>();
 
-    private long compared;
+    private long comparedKeys;
 
     /** This object closes the network threads and both sides. */
     private VerifyRun(NetworkThreads network, Side source, Side target, VerifySettings settings) {
@@ -75,8 +75,8 @@ final class VerifyRun implements AutoCloseable {
         this.settings = settings;
         SecureRandom random = new SecureRandom();
         this.hashKey = new HashKey(random.nextLong(), random.nextLong());
-        this.begun = source.clock().getAsLong();
-        this.rate = new RateLimiter(settings.rate(), source.clock());
+        this.startNanos = source.nanoClock().getAsLong();
+        this.rate = new RateLimiter(settings.maxKeysPerSecond(), source.nanoClock());
         AtomicLong number = new AtomicLong();
         this.threads = Executors.newCachedThreadPool(task -> {
             Thread thread = new Thread(task, "lockstep-verify-" + number.incrementAndGet());
@@ -87,14 +87,14 @@ final class VerifyRun implements AutoCloseable {
 
     /** Connects to both sides. */
     static VerifyRun open(VerifySettings settings) throws InterruptedException {
-        LongSupplier clock = System::nanoTime;
+        LongSupplier nanoClock = System::nanoTime;
         // Start Netty on another thread: starting it clears the caller's interrupt flag.
         NetworkThreads threads = CompletableFuture.supplyAsync(() -> NetworkThreads.start(IO_THREADS))
                 .join();
         Side from = null;
         try {
-            from = Side.open("source", settings.source(), threads.resources(), clock);
-            Side to = Side.open("target", settings.target(), threads.resources(), clock);
+            from = Side.open("source", settings.source(), threads.resources(), nanoClock);
+            Side to = Side.open("target", settings.target(), threads.resources(), nanoClock);
             return new VerifyRun(threads, from, to, settings);
         } catch (RuntimeException | InterruptedException e) {
             if (from != null) {
@@ -112,7 +112,7 @@ final class VerifyRun implements AutoCloseable {
     static VerifyResult compare(VerifySettings settings) throws InterruptedException {
         try (VerifyRun run = open(settings)) {
             run.compareAll(null);
-            return run.result(run.functions());
+            return run.result(run.compareFunctions());
         }
     }
 
@@ -121,7 +121,7 @@ final class VerifyRun implements AutoCloseable {
 
     /** Takes the keys that seem to differ, so that the caller can judge them later. */
     @FunctionalInterface
-    interface Postponed {
+    interface DeferredKeys {
         /** Is called for each batch of a scan. An exception ends the comparison. */
         void add(int database, List<byte[]> keys);
     }
@@ -129,21 +129,21 @@ final class VerifyRun implements AutoCloseable {
     /**
      * Compares every key of the databases that the URIs name; if none, of those of the settings, or of all that have keys.
      *
-     * @param postponed null to judge each key that seems to differ
+     * @param deferred null to judge each key that seems to differ
      */
-    void compareAll(@Nullable Postponed postponed) throws InterruptedException {
-        List<DatabasePair> named = settings.databasesOfUris();
-        SideFacts atSource = new SideFacts(source);
-        SideFacts atTarget = new SideFacts(target);
-        requireTwoDeployments(named, atSource, atTarget);
+    void compareAll(@Nullable DeferredKeys deferred) throws InterruptedException {
+        List<DatabasePair> uriDatabases = settings.databasesOfUris();
+        SideInspector atSource = new SideInspector(source);
+        SideInspector atTarget = new SideInspector(target);
+        requireTwoDeployments(uriDatabases, atSource, atTarget);
         Map<Integer, Long> sourceKeys = atSource.keysByDatabase();
         Map<Integer, Long> targetKeys = atTarget.keysByDatabase();
-        for (DatabasePair pair : pairs(named, sourceKeys, targetKeys)) {
+        for (DatabasePair pair : pairs(uriDatabases, sourceKeys, targetKeys)) {
             Both<Long> totals = new Both<>(
-                    settings.shareOf(sourceKeys.getOrDefault(pair.source(), 0L)),
-                    settings.shareOf(targetKeys.getOrDefault(pair.target(), 0L)));
-            compareDatabase(pair, totals, postponed);
-            if (postponed == null) {
+                    settings.estimateInSlots(sourceKeys.getOrDefault(pair.source(), 0L)),
+                    settings.estimateInSlots(targetKeys.getOrDefault(pair.target(), 0L)));
+            compareDatabase(pair, totals, deferred);
+            if (deferred == null) {
                 source.disconnect(pair.source());
                 target.disconnect(pair.target());
             }
@@ -156,13 +156,14 @@ final class VerifyRun implements AutoCloseable {
      * @param names by database, as the source names them
      * @param round receives their states
      */
-    void read(Map<Integer, List<byte[]>> names, Round round) throws InterruptedException {
-        Batches batches = new Batches(threads, distance(), source.shards().size());
+    void read(Map<Integer, List<byte[]>> names, ComparisonRound round) throws InterruptedException {
+        BatchExecutor batches =
+                new BatchExecutor(threads, roundTripTime(), source.shards().size());
         for (Map.Entry<Integer, List<byte[]>> database : names.entrySet()) {
-            BothSides sides = sides(pair(database.getKey()));
-            for (List<byte[]> cut : Batches.cut(database.getValue())) {
-                batches.begin(cut, batch -> {
-                    List<Both<KeyState>> states = sides.states(batch);
+            PairedReader sides = sides(pair(database.getKey()));
+            for (List<byte[]> keyBatch : BatchExecutor.split(database.getValue())) {
+                batches.submit(keyBatch, batch -> {
+                    List<Both<KeyState>> states = sides.readStates(batch);
                     for (int i = 0; i < batch.size(); i++) {
                         round.add(database.getKey(), batch.get(i), states.get(i));
                     }
@@ -172,13 +173,13 @@ final class VerifyRun implements AutoCloseable {
         batches.await();
     }
 
-    /** The distance of the farther side. */
-    Distance distance() {
-        return source.distance().max(target.distance());
+    /** The longer round-trip time of the two sides. */
+    RoundTripTime roundTripTime() {
+        return source.roundTripTime().max(target.roundTripTime());
     }
 
-    private static List<byte[]> unequal(BothSides sides, List<byte[]> names) throws InterruptedException {
-        List<Both<KeyState>> states = sides.states(names);
+    private static List<byte[]> unequal(PairedReader sides, List<byte[]> names) throws InterruptedException {
+        List<Both<KeyState>> states = sides.readStates(names);
         return IntStream.range(0, names.size())
                 .filter(i ->
                         KeyState.mayDiffer(states.get(i).source(), states.get(i).target()))
@@ -187,42 +188,42 @@ final class VerifyRun implements AutoCloseable {
     }
 
     /** Gives each of these keys its verdict. */
-    void judge(int database, List<byte[]> names, Duration patience) throws InterruptedException {
+    void recheck(int database, List<byte[]> names, Duration settleTimeout) throws InterruptedException {
         if (names.isEmpty()) {
             return;
         }
         DatabasePair pair = pair(database);
-        SuspectJudge judge = newJudge(pair, sides(pair), patience);
-        Future<?> settling = inBackground(judge);
+        SuspectRechecker rechecker = newRechecker(pair, sides(pair), settleTimeout);
+        Future<?> settling = inBackground(rechecker);
         Future<?> adding = inBackground(() -> {
             for (byte[] name : names) {
-                judge.add(name);
+                rechecker.add(name);
             }
-            judge.complete();
+            rechecker.complete();
             return true;
         });
-        await(settling, adding, progress(Phase.SETTLE, pair, 0, judge));
-        await(settling, settling, progress(Phase.SETTLE, pair, 0, judge));
+        await(settling, adding, progress(Phase.SETTLE, pair, 0, rechecker));
+        await(settling, settling, progress(Phase.SETTLE, pair, 0, rechecker));
     }
 
     /** What differs between the functions of both sides, which count as part of slot 0. Any thread may call it. */
-    List<String> functions() throws InterruptedException {
+    List<String> compareFunctions() throws InterruptedException {
         if (!settings.slots().get(0)) {
             return List.of();
         }
-        Map<String, Map<String, String>> atSource = new SideFacts(source).functions();
-        Map<String, Map<String, String>> atTarget = new SideFacts(target).functions();
-        if (settings.shared()) {
+        Map<String, Map<String, String>> atSource = new SideInspector(source).functions();
+        Map<String, Map<String, String>> atTarget = new SideInspector(target).functions();
+        if (settings.isTargetShared()) {
             atTarget.values()
                     .forEach(libraries -> libraries
                             .keySet()
                             .removeIf(name -> atSource.values().stream().noneMatch(own -> own.containsKey(name))));
         }
-        return SideFacts.differences(atSource, atTarget);
+        return SideInspector.differences(atSource, atTarget);
     }
 
-    /** Forgets which keys were judged to differ or to be unsettled. No judge may be running. */
-    void forgetVerdicts() {
+    /** Forgets which keys were found to differ or to be unsettled. No rechecker may be running. */
+    void clearVerdicts() {
         differing.set(0);
         unsettled.set(0);
         differences.clear();
@@ -231,15 +232,22 @@ final class VerifyRun implements AutoCloseable {
 
     VerifyResult result(List<String> functions) {
         return new VerifyResult(
-                compared, differing.get(), unsettled.get(), differences, unsettledKeys, functions, doubts, elapsed());
+                comparedKeys,
+                differing.get(),
+                unsettled.get(),
+                differences,
+                unsettledKeys,
+                functions,
+                coverageWarnings,
+                elapsed());
     }
 
     Side target() {
         return target;
     }
 
-    long now() {
-        return source.clock().getAsLong();
+    long nowNanos() {
+        return source.nanoClock().getAsLong();
     }
 
     <T> Future<T> inBackground(Callable<T> work) {
@@ -247,32 +255,32 @@ final class VerifyRun implements AutoCloseable {
     }
 
     private DatabasePair pair(int source) {
-        return new DatabasePair(source, settings.map().database(source));
+        return new DatabasePair(source, settings.map().targetDatabase(source));
     }
 
     /** The source's other databases that become the same database at the target. */
     private List<Integer> merged(DatabasePair pair) {
-        return settings.map().isNone()
+        return settings.map().isIdentity()
                 ? List.of()
                 : settings.sourceDatabases(pair.target()).stream()
                         .filter(other -> other != pair.source())
                         .toList();
     }
 
-    private BothSides sides(DatabasePair pair) throws InterruptedException {
-        BothSides known = readers.get(pair);
+    private PairedReader sides(DatabasePair pair) throws InterruptedException {
+        PairedReader known = readers.get(pair);
         if (known == null) {
-            SideFacts atSource = new SideFacts(source);
-            SideFacts atTarget = new SideFacts(target);
+            SideInspector atSource = new SideInspector(source);
+            SideInspector atTarget = new SideInspector(target);
             boolean streamCounters = atSource.haveStreamCounters() && atTarget.haveStreamCounters();
-            atSource.lookForDatabase(pair.source());
-            atTarget.lookForDatabase(pair.target());
+            atSource.probeDatabase(pair.source());
+            atTarget.probeDatabase(pair.target());
             List<SideReader> merged = new ArrayList<>();
             for (int other : merged(pair)) {
-                atSource.lookForDatabase(other);
+                atSource.probeDatabase(other);
                 merged.add(new SideReader(source, other, streamCounters, settings.fieldExpiry(), hashKey));
             }
-            known = new BothSides(
+            known = new PairedReader(
                     new SideReader(source, pair.source(), streamCounters, settings.fieldExpiry(), hashKey),
                     merged,
                     new SideReader(target, pair.target(), streamCounters, settings.fieldExpiry(), hashKey),
@@ -283,29 +291,29 @@ final class VerifyRun implements AutoCloseable {
         return known;
     }
 
-    private SuspectJudge newJudge(DatabasePair pair, BothSides sides, Duration patience) {
-        Explanation explanation = new Explanation(sides);
-        return new SuspectJudge(
+    private SuspectRechecker newRechecker(DatabasePair pair, PairedReader sides, Duration settleTimeout) {
+        DifferenceExplainer explainer = new DifferenceExplainer(sides);
+        return new SuspectRechecker(
                 sides,
-                patience.toNanos(),
-                source.clock(),
-                (suspect, verdict) -> judged(pair, suspect, verdict, explanation));
+                settleTimeout.toNanos(),
+                source.nanoClock(),
+                (suspect, verdict) -> onVerdict(pair, suspect, verdict, explainer));
     }
 
     /** A deployment that is compared with itself is always equal, which would hide a wrong URI. */
-    private void requireTwoDeployments(List<DatabasePair> named, SideFacts atSource, SideFacts atTarget)
+    private void requireTwoDeployments(List<DatabasePair> uriDatabases, SideInspector atSource, SideInspector atTarget)
             throws InterruptedException {
-        boolean sameDatabases = named.stream().allMatch(pair -> pair.source() == pair.target());
-        if (sameDatabases && !Collections.disjoint(atSource.processes(), atTarget.processes())) {
+        boolean sameDatabases = uriDatabases.stream().allMatch(pair -> pair.source() == pair.target());
+        if (sameDatabases && !Collections.disjoint(atSource.runIds(), atTarget.runIds())) {
             throw new SyncException("The " + source + " and the " + target
                     + " have a server in common; expected two deployments. Check both URIs");
         }
     }
 
     private List<DatabasePair> pairs(
-            List<DatabasePair> named, Map<Integer, Long> sourceKeys, Map<Integer, Long> targetKeys) {
-        if (!named.isEmpty()) {
-            return named;
+            List<DatabasePair> uriDatabases, Map<Integer, Long> sourceKeys, Map<Integer, Long> targetKeys) {
+        if (!uriDatabases.isEmpty()) {
+            return uriDatabases;
         }
         TreeSet<Integer> numbers = new TreeSet<>(settings.databases());
         if (numbers.isEmpty()) {
@@ -315,84 +323,93 @@ final class VerifyRun implements AutoCloseable {
         return numbers.stream().map(this::pair).toList();
     }
 
-    private void compareDatabase(DatabasePair pair, Both<Long> totals, @Nullable Postponed postponed)
+    private void compareDatabase(DatabasePair pair, Both<Long> totals, @Nullable DeferredKeys deferred)
             throws InterruptedException {
-        BothSides sides = sides(pair);
-        SuspectJudge judge = newJudge(pair, sides, settings.patience());
-        Future<?> settling = inBackground(judge);
+        PairedReader sides = sides(pair);
+        SuspectRechecker rechecker = newRechecker(pair, sides, settings.settleTimeout());
+        Future<?> settling = inBackground(rechecker);
         KeyScan ofSource = new KeyScan(
-                source, pair.source(), settings.filter(), settings.slots(), settings.patience(), rate, threads);
-        Future<BitSet> comparing = inBackground(() -> ofSource.run(distance(), page -> {
-            suspect(pair, unequal(sides, page), judge, postponed);
-            keys.addAndGet(page.size());
+                source, pair.source(), settings.filter(), settings.slots(), settings.settleTimeout(), rate, threads);
+        Future<BitSet> comparing = inBackground(() -> ofSource.run(roundTripTime(), page -> {
+            addSuspects(pair, unequal(sides, page), rechecker, deferred);
+            keysInPhase.addAndGet(page.size());
         }));
-        noteOverlooked(source, await(settling, comparing, progress(Phase.COMPARE, pair, totals.source(), judge)));
-        compared += keys.getAndSet(0);
-        if (searched.add(pair.target())) {
+        warnOfMissedSlots(
+                source, await(settling, comparing, progress(Phase.COMPARE, pair, totals.source(), rechecker)));
+        comparedKeys += keysInPhase.getAndSet(0);
+        if (searchedDatabases.add(pair.target())) {
             // The patterns are for the source's names.
-            KeyFilter filter = settings.map().renames() ? KeyFilter.ALL : settings.filter();
+            KeyFilter filter = settings.map().renamesKeys() ? KeyFilter.ALL : settings.filter();
             KeyScan ofTarget = new KeyScan(
-                    target, pair.target(), filter, settings.slotsAtTarget(), settings.patience(), rate, threads);
-            Future<BitSet> searching = inBackground(() -> ofTarget.run(distance(), page -> {
+                    target, pair.target(), filter, settings.slotsAtTarget(), settings.settleTimeout(), rate, threads);
+            Future<BitSet> searching = inBackground(() -> ofTarget.run(roundTripTime(), page -> {
                 List<byte[]> names = page.stream()
                         .flatMap(key -> Stream.ofNullable(settings.sourceName(key)))
                         .toList();
-                suspect(pair, sides.missingAtSource(names), judge, postponed);
-                keys.addAndGet(names.size());
+                addSuspects(pair, sides.missingAtSource(names), rechecker, deferred);
+                keysInPhase.addAndGet(names.size());
             }));
-            noteOverlooked(target, await(settling, searching, progress(Phase.EXTRA, pair, totals.target(), judge)));
+            warnOfMissedSlots(
+                    target, await(settling, searching, progress(Phase.EXTRA, pair, totals.target(), rechecker)));
         }
-        keys.set(0);
-        judge.complete();
-        await(settling, settling, progress(Phase.SETTLE, pair, 0, judge));
+        keysInPhase.set(0);
+        rechecker.complete();
+        await(settling, settling, progress(Phase.SETTLE, pair, 0, rechecker));
     }
 
-    private static void suspect(
-            DatabasePair pair, List<byte[]> names, SuspectJudge judge, @Nullable Postponed postponed)
+    private static void addSuspects(
+            DatabasePair pair, List<byte[]> names, SuspectRechecker rechecker, @Nullable DeferredKeys deferred)
             throws InterruptedException {
-        if (postponed != null) {
-            postponed.add(pair.source(), names);
+        if (deferred != null) {
+            deferred.add(pair.source(), names);
             return;
         }
         for (byte[] name : names) {
-            judge.add(name);
+            rechecker.add(name);
         }
     }
 
-    private Supplier<VerifyProgress> progress(Phase phase, DatabasePair pair, long total, SuspectJudge judge) {
+    private Supplier<VerifyProgress> progress(Phase phase, DatabasePair pair, long total, SuspectRechecker rechecker) {
         return () -> new VerifyProgress(
-                phase, pair.source(), keys.get(), total, differing.get(), unsettled.get(), judge.open(), elapsed());
+                phase,
+                pair.source(),
+                keysInPhase.get(),
+                total,
+                differing.get(),
+                unsettled.get(),
+                rechecker.pendingCount(),
+                elapsed());
     }
 
-    /** Waits for the work, and reports the progress meanwhile. A failure of the judge ends the wait too. */
+    /** Waits for the work, and reports the progress meanwhile. A failure of the rechecker ends the wait too. */
     private <T> T await(Future<?> settling, Future<T> work, Supplier<VerifyProgress> progress)
             throws InterruptedException {
-        return Background.join(work, () -> {
+        return BackgroundTasks.join(work, () -> {
             settings.listener().onProgress(progress.get());
             if (settling.isDone()) {
-                Background.join(settling);
+                BackgroundTasks.join(settling);
             }
         });
     }
 
-    private void noteOverlooked(Side side, BitSet overlooked) {
+    private void warnOfMissedSlots(Side side, BitSet overlooked) {
         if (!overlooked.isEmpty()) {
-            doubts.add("slots of the " + side.name()
+            coverageWarnings.add("slots of the " + side.name()
                     + " were changing their owners to the end, so keys in them may have been" + " overlooked: "
-                    + KeyScan.text(overlooked));
+                    + KeyScan.formatSlots(overlooked));
         }
     }
 
-    private void judged(DatabasePair pair, Suspect suspect, Suspect.Verdict verdict, Explanation explanation)
+    private void onVerdict(DatabasePair pair, Suspect suspect, Suspect.Verdict verdict, DifferenceExplainer explainer)
             throws InterruptedException {
         boolean differs = verdict == Suspect.Verdict.DIFFERENT;
         (differs ? differing : unsettled).incrementAndGet();
         List<Difference> list = differs ? differences : unsettledKeys;
-        if (list.size() < settings.named()) {
+        if (list.size() < settings.maxReportedKeys()) {
             list.add(new Difference(
                     pair.source(),
                     KeyText.of(suspect.key()),
-                    differs ? explanation.of(suspect) : whyUnsettled(suspect)));
+                    differs ? explainer.explain(suspect) : whyUnsettled(suspect)));
         }
     }
 
@@ -418,7 +435,7 @@ final class VerifyRun implements AutoCloseable {
     }
 
     private Duration elapsed() {
-        return Duration.ofNanos(now() - begun);
+        return Duration.ofNanos(nowNanos() - startNanos);
     }
 
     @Override

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.key.KeyMap;
+import dev.lockstep.sync.internal.key.KeyMapping;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.verify.VerifyRun.DatabasePair;
 import dev.lockstep.topology.Deployment;
@@ -16,11 +16,11 @@ import org.jspecify.annotations.Nullable;
  * The settings of a comparison. Immutable.
  *
  * @param databases by number; none for all that have keys
- * @param rate keys per second at the most; 0 for no limit
- * @param named how many differing keys, and how many unsettled ones, are named at most
- * @param patience how long a key may take to settle
+ * @param maxKeysPerSecond keys per second at the most; 0 for no limit
+ * @param maxReportedKeys how many differing keys, and how many unsettled ones, are named at most
+ * @param settleTimeout how long a key may take to settle
  * @param fieldExpiry whether the expiry times of hash fields count
- * @param shared whether the target may have function libraries of other sources
+ * @param isTargetShared whether the target may have function libraries of other sources
  * @param slots only keys whose names at the source have these slots are compared; must not be changed
  */
 record VerifySettings(
@@ -28,12 +28,12 @@ record VerifySettings(
         Deployment target,
         KeyFilter filter,
         Set<Integer> databases,
-        long rate,
-        int named,
-        Duration patience,
-        KeyMap map,
+        long maxKeysPerSecond,
+        int maxReportedKeys,
+        Duration settleTimeout,
+        KeyMapping map,
         boolean fieldExpiry,
-        boolean shared,
+        boolean isTargetShared,
         BitSet slots,
         VerifyListener listener) {
 
@@ -42,26 +42,48 @@ record VerifySettings(
         BitSet both = (BitSet) slots.clone();
         both.and(others);
         return new VerifySettings(
-                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, both, listener);
+                source,
+                target,
+                filter,
+                databases,
+                maxKeysPerSecond,
+                maxReportedKeys,
+                settleTimeout,
+                map,
+                fieldExpiry,
+                isTargetShared,
+                both,
+                listener);
     }
 
     /** The slots in which the target may have the compared keys. */
     BitSet slotsAtTarget() {
-        return map.renames() ? SlotSets.all() : slots;
+        return map.renamesKeys() ? SlotSets.all() : slots;
     }
 
     /** About how many of so many keys are in its slots. */
-    long shareOf(long keys) {
+    long estimateInSlots(long keys) {
         return (long) ((double) keys * slots.cardinality() / KeySlot.COUNT);
     }
 
-    VerifySettings alsoTelling(VerifyListener other) {
+    VerifySettings withAdditionalListener(VerifyListener other) {
         VerifyListener both = progress -> {
             listener.onProgress(progress);
             other.onProgress(progress);
         };
         return new VerifySettings(
-                source, target, filter, databases, rate, named, patience, map, fieldExpiry, shared, slots, both);
+                source,
+                target,
+                filter,
+                databases,
+                maxKeysPerSecond,
+                maxReportedKeys,
+                settleTimeout,
+                map,
+                fieldExpiry,
+                isTargetShared,
+                slots,
+                both);
     }
 
     /** The databases that the URIs name; empty if both name 0. */
@@ -81,7 +103,10 @@ record VerifySettings(
     /** The source's name for a key of the target; null if that is not selected. */
     byte @Nullable [] sourceName(byte[] atTarget) {
         byte[] name = map.sourceName(atTarget);
-        return name != null && filter.takes(name) && KeyFilter.ALL.takes(atTarget) && slots.get(KeySlot.of(name))
+        return name != null
+                        && filter.selectsUserKey(name)
+                        && KeyFilter.ALL.selectsUserKey(atTarget)
+                        && slots.get(KeySlot.of(name))
                 ? name
                 : null;
     }

@@ -29,7 +29,7 @@ class IdRangesTest {
         NavigableMap<BigInteger, String> ids = new TreeMap<>();
         for (int i = random.nextInt(300); i >= 0; i--) {
             String id = random.nextInt(200) == 0 ? HIGHEST : part(random) + "-" + part(random);
-            ids.put(IdRanges.number(id), id);
+            ids.put(IdRanges.parseId(id), id);
         }
         IdRanges ranges = new IdRanges();
         ranges.expectUpTo(List.copyOf(ids.values()).get(random.nextBoolean() ? ids.size() - 1 : ids.size() / 2));
@@ -41,8 +41,8 @@ class IdRangesTest {
             asked = ranges.take(1 + random.nextInt(20), most);
             assertThat(asked).hasSizeLessThanOrEqualTo(most);
             for (Range range : asked) {
-                BigInteger from = IdRanges.number(range.start().equals("-") ? "0-0" : range.start());
-                BigInteger to = IdRanges.number(range.end().equals("+") ? HIGHEST : range.end());
+                BigInteger from = IdRanges.parseId(range.start().equals("-") ? "0-0" : range.start());
+                BigInteger to = IdRanges.parseId(range.end().equals("+") ? HIGHEST : range.end());
                 List<String> reply = ids.subMap(from, true, to, true).values().stream()
                         .limit(page)
                         .toList();

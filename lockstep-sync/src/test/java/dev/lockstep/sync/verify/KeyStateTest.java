@@ -10,12 +10,17 @@ class KeyStateTest {
 
     private static KeyState with(Expiry expiry) {
         KeyState state = SuspectTest.state("string", 1);
-        return new KeyState(state.type(), expiry, state.content(), state.readAt(), true, Size.NONE);
+        return new KeyState(state.type(), expiry, state.content(), state.readAtMillis(), true, ContentSize.NONE);
     }
 
     private static KeyState absent(long readAt) {
         return new KeyState(
-                KeyState.NONE, Expiry.NEVER, new ValueDigest(new HashKey(1, 2).hash()), readAt, true, Size.NONE);
+                KeyState.NONE,
+                Expiry.NEVER,
+                new ValueDigest(new HashKey(1, 2).newHasher()),
+                readAt,
+                true,
+                ContentSize.NONE);
     }
 
     @Test
@@ -44,16 +49,16 @@ class KeyStateTest {
 
     @Test
     void anExpiryThatIsToldAsARestIsASpan() {
-        Expiry rest = Expiry.in(5_000, 50, 60);
-        assertThat(rest.agrees(Expiry.at(4_050)))
+        Expiry rest = Expiry.fromTtl(5_000, 50, 60);
+        assertThat(rest.overlaps(Expiry.at(4_050)))
                 .as("a replica that heard of it late")
                 .isTrue();
-        assertThat(rest.agrees(Expiry.at(6_061))).isTrue();
-        assertThat(rest.agrees(Expiry.at(6_062))).isFalse();
-        assertThat(rest.agrees(Expiry.at(4_049))).isFalse();
-        assertThat(rest.agrees(Expiry.NEVER)).isFalse();
-        assertThat(Expiry.in(-1, 50, 60)).isEqualTo(Expiry.NEVER);
-        assertThat(Expiry.NEVER.agrees(Expiry.NEVER)).isTrue();
-        assertThat(Expiry.NEVER.passed(Long.MAX_VALUE)).isFalse();
+        assertThat(rest.overlaps(Expiry.at(6_061))).isTrue();
+        assertThat(rest.overlaps(Expiry.at(6_062))).isFalse();
+        assertThat(rest.overlaps(Expiry.at(4_049))).isFalse();
+        assertThat(rest.overlaps(Expiry.NEVER)).isFalse();
+        assertThat(Expiry.fromTtl(-1, 50, 60)).isEqualTo(Expiry.NEVER);
+        assertThat(Expiry.NEVER.overlaps(Expiry.NEVER)).isTrue();
+        assertThat(Expiry.NEVER.hasPassed(Long.MAX_VALUE)).isFalse();
     }
 }

@@ -20,8 +20,8 @@ class LateExpiriesTest {
     private final LateExpiries late = new LateExpiries(asked::add);
 
     private boolean waitsAfterReading(long expiryAtSource, long now) {
-        late.read(Set.of(KEY), Map.of(KEY, Expiry.at(expiryAtSource)));
-        return late.areWorthWaitingFor(now, PATIENCE);
+        late.onKeysRead(Set.of(KEY), Map.of(KEY, Expiry.at(expiryAtSource)));
+        return late.shouldWaitForRepairs(now, PATIENCE);
     }
 
     @Test

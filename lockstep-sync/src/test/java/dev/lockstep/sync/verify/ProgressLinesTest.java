@@ -21,7 +21,7 @@ class ProgressLinesTest {
             Phase phase = seconds < 8 ? Phase.COMPARE : Phase.EXTRA;
             lines.onProgress(new VerifyProgress(phase, 0, 1_000 * seconds, 20_000, 0, 0, 0, Duration.ZERO));
         }
-        lines.onRound(new Round(1_200));
+        lines.onRound(new ComparisonRound(1_200));
         assertThat(told)
                 .containsExactly(
                         "Compared 5,000 of about 20,000 keys ...",
@@ -32,8 +32,8 @@ class ProgressLinesTest {
     @Test
     void aShortStepPrintsNothing() {
         seconds = 60;
-        lines.begin();
-        lines.onRound(new Round(1));
+        lines.resetInterval();
+        lines.onRound(new ComparisonRound(1));
         assertThat(told).isEmpty();
     }
 }

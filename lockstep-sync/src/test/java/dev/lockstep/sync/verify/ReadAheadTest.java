@@ -2,7 +2,7 @@ package dev.lockstep.sync.verify;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -17,7 +17,7 @@ class ReadAheadTest {
             5000 | 8192 | 64 | 8 | 24
             """)
     void aFartherServerIsAskedForMoreAtOnceUpToALimit(long millis, long heap, int pages, int perScan, int batches) {
-        Distance distance = new Distance(millis);
+        RoundTripTime distance = new RoundTripTime(millis);
         assertThat(ReadAhead.pages(distance)).isEqualTo(pages);
         assertThat(ReadAhead.pagesPerScan(distance)).isEqualTo(perScan);
         assertThat(ReadAhead.batches(distance, 1, heap << 20)).isEqualTo(batches);
@@ -26,6 +26,6 @@ class ReadAheadTest {
     @ParameterizedTest(name = "{0} shards and cores, a heap of {1} MB")
     @CsvSource({"2, 256, 6", "16, 256, 16", "64, 256, 32", "64, 40, 6"})
     void moreShardsAndCoresGetMoreBatchesAsFarAsTheHeapGoes(int busy, long heap, int batches) {
-        assertThat(ReadAhead.batches(Distance.NONE, busy, heap << 20)).isEqualTo(batches);
+        assertThat(ReadAhead.batches(RoundTripTime.ZERO, busy, heap << 20)).isEqualTo(batches);
     }
 }

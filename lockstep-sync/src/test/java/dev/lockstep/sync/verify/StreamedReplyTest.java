@@ -19,19 +19,19 @@ class StreamedReplyTest {
 
     private static List<String> decode(String input, int piece) {
         List<String> seen = new ArrayList<>();
-        StreamedReply.Tokens tokens = new StreamedReply.Tokens() {
+        StreamedReply.ReplyHandler tokens = new StreamedReply.ReplyHandler() {
             @Override
-            public void text(@Nullable ByteBuffer bytes, int depth, int index) {
+            public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
                 seen.add(depth + "." + index + "=" + (bytes == null ? null : ReadConnection.text(bytes)));
             }
 
             @Override
-            public void number(long number, int depth, int index) {
+            public void onNumber(long number, int depth, int index) {
                 seen.add(depth + "." + index + ":" + number);
             }
 
             @Override
-            public void end(int depth, int index) {
+            public void onArrayEnd(int depth, int index) {
                 seen.add(depth + "." + index + "]");
             }
         };

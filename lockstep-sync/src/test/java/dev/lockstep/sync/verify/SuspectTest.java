@@ -20,12 +20,12 @@ class SuspectTest {
     private final Suspect suspect = new Suspect(new byte[] {'k'}, 10 * SECOND, 0);
 
     static KeyState state(String type, int value) {
-        ValueDigest tally = new ValueDigest(KEY.hash());
+        ValueDigest tally = new ValueDigest(KEY.newHasher());
         new ElementHasher(KEY, tally)
                 .position(0)
                 .body(ByteBuffer.wrap(new byte[] {(byte) value}))
                 .end(Part.VALUE);
-        return new KeyState(type, Expiry.NEVER, tally, 1_000, true, Size.NONE);
+        return new KeyState(type, Expiry.NEVER, tally, 1_000, true, ContentSize.NONE);
     }
 
     private Suspect.Verdict at(double seconds, int source, int target) {
@@ -33,7 +33,7 @@ class SuspectTest {
     }
 
     private Suspect.Verdict during(double began, double ended, int source, int target) {
-        return suspect.look(
+        return suspect.evaluate(
                 state("string", source), state("string", target), (long) (began * SECOND), (long) (ended * SECOND));
     }
 
@@ -88,11 +88,11 @@ class SuspectTest {
     @Test
     void pausesGrowAndEndWhenItIsStillForLongEnough() {
         at(0, 1, 2);
-        assertThat(suspect.nextReading()).isEqualTo(SECOND / 20);
+        assertThat(suspect.nextReadNanos()).isEqualTo(SECOND / 20);
         at(0.05, 1, 2);
-        assertThat(suspect.nextReading()).isEqualTo(3 * SECOND / 20);
+        assertThat(suspect.nextReadNanos()).isEqualTo(3 * SECOND / 20);
         at(1.9, 1, 2);
-        assertThat(suspect.nextReading()).isEqualTo(2 * SECOND);
+        assertThat(suspect.nextReadNanos()).isEqualTo(2 * SECOND);
     }
 
     @Test
@@ -104,17 +104,18 @@ class SuspectTest {
 
     @Test
     void whatIsNotUnderstoodAndDiffersIsUnsettled() {
-        assertThat(suspect.look(state("vectorset", 1), state("vectorset", 2), 0, 0))
+        assertThat(suspect.evaluate(state("vectorset", 1), state("vectorset", 2), 0, 0))
                 .isEqualTo(AGAIN);
-        assertThat(suspect.look(state("vectorset", 1), state("vectorset", 2), 3 * SECOND, 3 * SECOND))
+        assertThat(suspect.evaluate(state("vectorset", 1), state("vectorset", 2), 3 * SECOND, 3 * SECOND))
                 .isEqualTo(UNSETTLED);
     }
 
     @Test
     void whatCannotBeReadAsAWholeIsUnsettled() {
-        KeyState torn = new KeyState("hash", Expiry.NEVER, new ValueDigest(KEY.hash()), 0, false, Size.NONE);
-        assertThat(suspect.look(torn, torn, 0, 0)).isEqualTo(AGAIN);
-        assertThat(suspect.look(torn, torn, 9 * SECOND, 9 * SECOND)).isEqualTo(AGAIN);
-        assertThat(suspect.look(torn, torn, 10 * SECOND, 10 * SECOND)).isEqualTo(UNSETTLED);
+        KeyState torn =
+                new KeyState("hash", Expiry.NEVER, new ValueDigest(KEY.newHasher()), 0, false, ContentSize.NONE);
+        assertThat(suspect.evaluate(torn, torn, 0, 0)).isEqualTo(AGAIN);
+        assertThat(suspect.evaluate(torn, torn, 9 * SECOND, 9 * SECOND)).isEqualTo(AGAIN);
+        assertThat(suspect.evaluate(torn, torn, 10 * SECOND, 10 * SECOND)).isEqualTo(UNSETTLED);
     }
 }

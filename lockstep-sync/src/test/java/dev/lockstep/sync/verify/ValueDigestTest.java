@@ -20,7 +20,7 @@ class ValueDigestTest {
     }
 
     private static ValueDigest of(String... elements) {
-        ValueDigest tally = new ValueDigest(KEY.hash());
+        ValueDigest tally = new ValueDigest(KEY.newHasher());
         feed(tally, elements);
         return tally;
     }
@@ -60,13 +60,13 @@ class ValueDigestTest {
 
     @Test
     void aBodyInPiecesIsNotTheirJoin() {
-        ValueDigest pieces = new ValueDigest(KEY.hash());
+        ValueDigest pieces = new ValueDigest(KEY.newHasher());
         new ElementHasher(KEY, pieces)
                 .name(bytes("n"))
                 .body(bytes("ab"))
                 .body(bytes("c"))
                 .end(Part.VALUE);
-        ValueDigest others = new ValueDigest(KEY.hash());
+        ValueDigest others = new ValueDigest(KEY.newHasher());
         new ElementHasher(KEY, others)
                 .name(bytes("n"))
                 .body(bytes("a"))
@@ -78,9 +78,9 @@ class ValueDigestTest {
     @Test
     void whatIsToldTwiceCountsOnceWhereItIsToldApart() {
         for (int shares : new int[] {1, 3}) {
-            ValueDigest distinct = new ValueDigest(KEY.hash());
+            ValueDigest distinct = new ValueDigest(KEY.newHasher());
             for (int share = 0; share < shares; share++) {
-                feed(new Distinct(distinct, share, shares), "a=1", "b=2", "a=1", "c=3", "b=2");
+                feed(new DeduplicatingSink(distinct, share, shares), "a=1", "b=2", "a=1", "c=3", "b=2");
             }
             assertThat(distinct.sameAs(of("a=1", "b=2", "c=3"))).isTrue();
         }
@@ -94,11 +94,11 @@ class ValueDigestTest {
         feed(other, "c=3", "b=X", "a=1");
         var differing = one.differing(other);
         assertThat(differing.cardinality()).isEqualTo(1);
-        Sample here = new Sample(differing);
-        Sample there = new Sample(differing);
+        ElementSample here = new ElementSample(differing);
+        ElementSample there = new ElementSample(differing);
         feed(here, "a=1", "b=2", "c=3");
         feed(there, "c=3", "b=X", "a=1");
-        assertThat(Sample.compare(here, there, Part.VALUE).changed()).isEqualTo(1);
-        assertThat(Sample.compare(here, there, Part.VALUE).missing()).isZero();
+        assertThat(ElementSample.compare(here, there, Part.VALUE).changed()).isEqualTo(1);
+        assertThat(ElementSample.compare(here, there, Part.VALUE).missing()).isZero();
     }
 }

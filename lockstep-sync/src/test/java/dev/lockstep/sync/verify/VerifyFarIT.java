@@ -7,7 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.HashKey;
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import java.time.Duration;
@@ -31,7 +31,7 @@ class VerifyFarIT {
 
     private static final int ELEMENTS = 200_000;
     private static final HashKey KEY = new HashKey(3, 4);
-    private static final Distance FAR = new Distance(150);
+    private static final RoundTripTime FAR = new RoundTripTime(150);
 
     private LocalDeployment servers;
     private LocalServer server;
@@ -72,23 +72,24 @@ class VerifyFarIT {
 
     private record Read(ValueDigest digest, long elements, int roundTrips) {}
 
-    private Read read(Allowance allowed) throws InterruptedException {
+    private Read read(ReadBudget allowed) throws InterruptedException {
         ReadConnection node = side.primary(side.shards().get(0), 0);
-        KeyReading<ValueDigest> reading = KeyReading.of("k".getBytes(UTF_8), KEY, key -> new ValueDigest(key.hash()));
+        KeyReadState<ValueDigest> reading =
+                KeyReadState.of("k".getBytes(UTF_8), KEY, key -> new ValueDigest(key.newHasher()));
         for (int roundTrips = 0; ; roundTrips++) {
-            List<ReadCommand> commands = reading.next(node.traits(), allowed);
+            List<ReadCommand> commands = reading.nextCommands(node.traits(), allowed);
             if (commands.isEmpty()) {
                 return new Read(reading.elements(), reading.elementsRead(), roundTrips);
             }
-            node.ask(commands);
+            node.execute(commands);
             assertThat(commands).allMatch(command -> command.refusal() == null || command.isOptional());
         }
     }
 
     private Read readsAsPageByPage(long elements) throws InterruptedException {
-        Read far = read(Allowance.of(32 << 20, FAR, 0));
+        Read far = read(ReadBudget.of(32 << 20, FAR, 0));
         assertThat(far.elements()).isEqualTo(elements);
-        assertThat(far.digest().sameAs(read(new Allowance(1, 1, 0)).digest())).isTrue();
+        assertThat(far.digest().sameAs(read(new ReadBudget(1, 1, 0)).digest())).isTrue();
         return far;
     }
 
@@ -139,7 +140,7 @@ class VerifyFarIT {
         try (Side far = open(server.port())) {
             ShardScan scan = new ShardScan(far, far.shards().get(0), 0, null);
             assertThat(scan.next()).hasSizeGreaterThan(4_000);
-            assertThat(far.distance().millis()).isGreaterThanOrEqualTo(FAR.millis());
+            assertThat(far.roundTripTime().millis()).isGreaterThanOrEqualTo(FAR.millis());
         } finally {
             servers.distance(Duration.ZERO);
         }

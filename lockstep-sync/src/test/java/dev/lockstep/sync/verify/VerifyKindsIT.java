@@ -12,8 +12,8 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.RateLimiter;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.verify.VerifyResult.Verdict;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.resource.ClientResources;
@@ -250,7 +250,7 @@ class VerifyKindsIT {
                                 Duration.ofSeconds(60),
                                 new RateLimiter(800, System::nanoTime),
                                 threads)
-                        .run(Distance.NONE, page -> {
+                        .run(RoundTripTime.ZERO, page -> {
                             page.forEach(key -> seen.add(KeyText.of(key)));
                             synchronized (move) {
                                 if (seen.size() > 1_000 && move.get() == null) {

@@ -8,10 +8,10 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Releases;
-import dev.lockstep.sync.internal.sink.EarlyProof;
-import dev.lockstep.sync.internal.sink.KeysToCopyAgain;
-import dev.lockstep.sync.internal.sink.TouchedKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.sink.IncrementalProof;
+import dev.lockstep.sync.internal.sink.KeyChangeNotifier;
+import dev.lockstep.sync.internal.sink.RepairRequests;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.internal.KeySlot;
@@ -137,20 +137,20 @@ class VerifyMembersIT {
         BitSet upperHalf = new BitSet();
         upperHalf.set(KeySlot.COUNT / 2, KeySlot.COUNT);
         List<VerifyResult> results = new ArrayList<>();
-        EarlyProof proof = ((EarlyProof) verify().liveProof(results::add)).inSlots(upperHalf);
-        TouchedKeys touched = new TouchedKeys();
+        IncrementalProof proof = ((IncrementalProof) verify().liveProof(results::add)).inSlots(upperHalf);
+        KeyChangeNotifier touched = new KeyChangeNotifier();
         source.run("SET " + LOW + " 1");
         try (NetworkThreads threads = NetworkThreads.start(2);
                 ServerAccess access = ServerAccess.open(Deployment.parse(other.uri()), threads, "lockstep-target");
-                EarlyProof.Comparison comparison =
-                        Objects.requireNonNull(proof.begin(touched, new KeysToCopyAgain(), access, step -> {}))) {
+                IncrementalProof.Comparison comparison =
+                        Objects.requireNonNull(proof.begin(touched, new RepairRequests(), access, step -> {}))) {
             comparison.compareAll();
             target.run("SET " + LOW + " 2");
-            touched.key(0, LOW.getBytes(StandardCharsets.US_ASCII));
-            assertThat(comparison.holds()).isTrue();
+            touched.onKeyChanged(0, LOW.getBytes(StandardCharsets.US_ASCII));
+            assertThat(comparison.verifyRemaining()).isTrue();
 
             target.run("SET " + HIGH + " 2");
-            assertThat(comparison.holds()).isFalse();
+            assertThat(comparison.verifyRemaining()).isFalse();
             comparison.report();
         }
         assertThat(results.get(0).differences()).extracting(Difference::key).containsExactly(HIGH);

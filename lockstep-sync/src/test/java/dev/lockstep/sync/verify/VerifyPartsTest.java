@@ -17,9 +17,9 @@ class VerifyPartsTest {
         BitSet moving = new BitSet();
         moving.set(77);
         moving.set(93);
-        assertThat(KeyScan.text(moving)).isEqualTo("77, 93");
+        assertThat(KeyScan.formatSlots(moving)).isEqualTo("77, 93");
         moving.set(78);
-        assertThat(KeyScan.text(moving)).isEqualTo("77-78, 93");
+        assertThat(KeyScan.formatSlots(moving)).isEqualTo("77-78, 93");
     }
 
     @Test
@@ -34,8 +34,8 @@ class VerifyPartsTest {
     @Test
     void functionsAreComparedWithEveryShard() {
         Map<String, Map<String, String>> source = Map.of("a", Map.of("lib", "LUA\n1", "gone", "LUA\n2"));
-        assertThat(SideFacts.differences(source, source)).isEmpty();
-        assertThat(SideFacts.differences(source, Map.of("t", Map.of("lib", "LUA\nX", "new", "LUA\n3"))))
+        assertThat(SideInspector.differences(source, source)).isEmpty();
+        assertThat(SideInspector.differences(source, Map.of("t", Map.of("lib", "LUA\nX", "new", "LUA\n3"))))
                 .isEqualTo(List.of(
                         "library gone: missing in the target",
                         "library lib: other code in the target",

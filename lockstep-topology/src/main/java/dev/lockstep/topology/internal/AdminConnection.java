@@ -34,81 +34,82 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection for single commands to one server, as a switchover, a trial and the doctor send them. The first command opens it,
- * and the first command after a loss opens it again.
+ * A connection to one server for administrative commands. It is opened by the first command, and reopened by the first command after a
+ * loss.
  *
- * <p>The {@code ask} methods block. Their exceptions name the server, the command, the answer and what to do. Not thread-safe.
+ * <p>The {@code execute} methods block. Their exceptions name the server, the command, the reply and what to do. Not thread-safe.
  */
 public final class AdminConnection {
 
-    private static final Set<String> CONTAINERS = Set.of("ACL", "CLIENT", "CLUSTER", "CONFIG", "SENTINEL");
+    private static final Set<String> CONTAINER_COMMANDS = Set.of("ACL", "CLIENT", "CLUSTER", "CONFIG", "SENTINEL");
     private static final StringCodec UTF8 = StringCodec.UTF8;
     /** Lettuce's message for a command that it has certainly not sent. It may say so for a moment after it has connected. */
-    private static final String NOT_SENT = "Currently not connected";
+    private static final String NOT_SENT_MESSAGE = "Currently not connected";
 
-    private static final int MOST_TRIES = 5;
-    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
-    private static final Executor AFTER_PAUSE = CompletableFuture.delayedExecutor(PAUSE_NANOS, TimeUnit.NANOSECONDS);
+    private static final int MAX_ATTEMPTS = 5;
+    private static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final Executor RETRY_EXECUTOR =
+            CompletableFuture.delayedExecutor(RETRY_DELAY_NANOS, TimeUnit.NANOSECONDS);
 
     private final String server;
     private final Supplier<CompletionStage<StatefulRedisConnection<String, String>>> opener;
     private final Duration timeout;
-    private final Function<Throwable, String> explanation;
-    private @Nullable CompletableFuture<StatefulRedisConnection<String, String>> opening;
+    private final Function<Throwable, String> failureDescriber;
+    private @Nullable CompletableFuture<StatefulRedisConnection<String, String>> connectionFuture;
 
     /**
      * A connection that is not open yet.
      *
      * @param server names the server in messages
      * @param timeout the longest wait for an answer, connecting included
-     * @param explanation describes a failure that is no error reply
+     * @param failureDescriber describes a failure that is no error reply
      */
     public AdminConnection(
             String server,
             Supplier<CompletionStage<StatefulRedisConnection<String, String>>> opener,
             Duration timeout,
-            Function<Throwable, String> explanation) {
+            Function<Throwable, String> failureDescriber) {
         this.server = server;
         this.opener = opener;
         this.timeout = timeout;
-        this.explanation = explanation;
+        this.failureDescriber = failureDescriber;
     }
 
     /**
      * Runs several commands without blocking, all within one timeout.
      *
-     * @param otherwise makes the result from the explanation of a failure
+     * @param fallback makes the result from the explanation of a failure
      */
     public <T> CompletableFuture<T> query(
-            Function<RedisAsyncCommands<String, String>, CompletionStage<T>> commands, Function<String, T> otherwise) {
+            Function<RedisAsyncCommands<String, String>, CompletionStage<T>> commands, Function<String, T> fallback) {
         return connection()
                 .thenCompose(open -> commands.apply(open.async()))
                 .orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
-                .exceptionally(failure -> otherwise.apply(explanation.apply(failure)));
+                .exceptionally(failure -> fallback.apply(failureDescriber.apply(failure)));
     }
 
     /** Repeats a command of a {@link #query} after any failure but an error reply. The command must change nothing. */
-    public static <T> CompletableFuture<T> retried(Supplier<CompletionStage<T>> command) {
-        return retried(command, 1);
+    public static <T> CompletableFuture<T> withRetries(Supplier<CompletionStage<T>> command) {
+        return withRetries(command, 1);
     }
 
-    private static <T> CompletableFuture<T> retried(Supplier<CompletionStage<T>> command, int tries) {
+    private static <T> CompletableFuture<T> withRetries(Supplier<CompletionStage<T>> command, int attempt) {
         return command.get()
                 .toCompletableFuture()
-                .exceptionallyCompose(failure -> tries == MOST_TRIES || ErrorReplies.of(failure) != null
+                .exceptionallyCompose(failure -> attempt == MAX_ATTEMPTS || ErrorReplies.of(failure) != null
                         ? CompletableFuture.failedFuture(failure)
-                        : CompletableFuture.runAsync(() -> {}, AFTER_PAUSE)
-                                .thenCompose(paused -> retried(command, tries + 1)));
+                        : CompletableFuture.runAsync(() -> {}, RETRY_EXECUTOR)
+                                .thenCompose(paused -> withRetries(command, attempt + 1)));
     }
 
     /** Sends a command whose reply is one text. Commands that are sent one after another arrive in that order while no connection is lost. */
-    public CompletableFuture<String> send(String... words) {
-        return send(new TextOutput(), words);
+    public CompletableFuture<String> send(String... command) {
+        return send(new TextOutput(), command);
     }
 
     /** As {@link #send}, for a reply of texts. */
-    public CompletableFuture<List<String>> sendForList(String... words) {
-        return send(new ValueListOutput<>(UTF8), words);
+    public CompletableFuture<List<String>> sendForList(String... command) {
+        return send(new ValueListOutput<>(UTF8), command);
     }
 
     /**
@@ -116,115 +117,118 @@ public final class AdminConnection {
      *
      * @throws RedisException if the server refuses, does not answer in time, or cannot be reached
      */
-    public String ask(String... words) {
-        return insist(() -> send(words), words);
+    public String execute(String... command) {
+        return executeRetryingUnsent(() -> send(command), command);
     }
 
-    /** As {@link #ask}, for a reply of names and values. */
-    public Map<String, String> askForMap(String... words) {
-        return insist(() -> send(new MapOutput<>(UTF8), words), words);
+    /** As {@link #execute}, for a reply of names and values. */
+    public Map<String, String> executeForMap(String... command) {
+        return executeRetryingUnsent(() -> send(new MapOutput<>(UTF8), command), command);
     }
 
-    /** As {@link #ask}, for a reply of texts. */
-    public List<String> askForList(String... words) {
-        return insist(() -> sendForList(words), words);
+    /** As {@link #execute}, for a reply of texts. */
+    public List<String> executeForList(String... command) {
+        return executeRetryingUnsent(() -> sendForList(command), command);
     }
 
-    /** As {@link #ask}, for a reply of several maps. */
-    public List<Map<String, String>> askForMaps(String... words) {
-        return insist(() -> send(new ListOfMapsOutput<>(UTF8), words), words);
+    /** As {@link #execute}, for a reply of several maps. */
+    public List<Map<String, String>> executeForMaps(String... command) {
+        return executeRetryingUnsent(() -> send(new ListOfMapsOutput<>(UTF8), command), command);
     }
 
-    /** As {@link #ask}, for a command that may well be refused: the error that the server answers; null if there is none. */
-    public @Nullable String refusal(String... words) {
+    /** Runs a command that may be rejected. Returns the server's error reply, or null on success. */
+    public @Nullable String executeForError(String... command) {
         try {
-            insist(() -> send(new NestedMultiOutput<>(UTF8), words), words); // takes a reply of any type
+            executeRetryingUnsent(
+                    () -> send(new NestedMultiOutput<>(UTF8), command), command); // takes a reply of any type
             return null;
         } catch (RedisCommandExecutionException e) {
             return ErrorReplies.of(e.getCause());
         }
     }
 
-    private <T> CompletableFuture<T> send(CommandOutput<String, String, T> output, String... words) {
-        return connection().thenCompose(open -> dispatch(open.async(), output, words));
+    private <T> CompletableFuture<T> send(CommandOutput<String, String, T> output, String... command) {
+        return connection().thenCompose(open -> dispatch(open.async(), output, command));
     }
 
     /** Sends a command whose reply is one text. */
-    public static CompletableFuture<String> text(RedisAsyncCommands<String, String> commands, String... words) {
-        return dispatch(commands, new TextOutput(), words);
+    public static CompletableFuture<String> dispatchForText(
+            RedisAsyncCommands<String, String> commands, String... command) {
+        return dispatch(commands, new TextOutput(), command);
     }
 
     /** Sends a command for which Lettuce has no method. */
     public static <T> CompletableFuture<T> dispatch(
-            RedisAsyncCommands<String, String> commands, CommandOutput<String, String, T> output, String... words) {
+            RedisAsyncCommands<String, String> commands, CommandOutput<String, String, T> output, String... command) {
         CommandArgs<String, String> args = new CommandArgs<>(UTF8);
-        for (int i = 1; i < words.length; i++) {
-            args.add(words[i]);
+        for (int i = 1; i < command.length; i++) {
+            args.add(command[i]);
         }
-        return commands.dispatch(new Keyword(words[0]), output, args).toCompletableFuture();
+        return commands.dispatch(new Keyword(command[0]), output, args).toCompletableFuture();
     }
 
     private CompletableFuture<StatefulRedisConnection<String, String>> connection() {
-        CompletableFuture<StatefulRedisConnection<String, String>> now = opening;
-        boolean lost = now != null
-                && now.isDone()
-                && (now.isCompletedExceptionally() || !now.join().isOpen());
-        if (now == null || lost) {
+        CompletableFuture<StatefulRedisConnection<String, String>> current = connectionFuture;
+        boolean lost = current != null
+                && current.isDone()
+                && (current.isCompletedExceptionally() || !current.join().isOpen());
+        if (current == null || lost) {
             CompletableFuture<Void> unused = close();
-            now = opener.get().toCompletableFuture();
-            opening = now;
+            current = opener.get().toCompletableFuture();
+            connectionFuture = current;
         }
-        return now;
+        return current;
     }
 
     /**
-     * Repeats a command only if Lettuce did not send it. Unlike {@link #retried}, it does so on the caller's thread: an order must
-     * not go out after its caller has given up.
+     * Retries only if Lettuce did not send the command. Unlike {@link #withRetries}, it does so on the caller's thread: a command with side
+     * effects must not be sent after its caller has given up.
      */
-    private <T> T insist(Supplier<CompletableFuture<T>> question, String... words) {
-        for (int tries = 1; ; tries++) {
+    private <T> T executeRetryingUnsent(Supplier<CompletableFuture<T>> sender, String... command) {
+        for (int attempt = 1; ; attempt++) {
             try {
-                return await(question.get(), words);
+                return await(sender.get(), command);
             } catch (RedisConnectionException e) {
-                if (tries == MOST_TRIES || !Causes.rootText(e).contains(NOT_SENT)) {
+                if (attempt == MAX_ATTEMPTS || !Causes.rootMessage(e).contains(NOT_SENT_MESSAGE)) {
                     throw e;
                 }
-                LockSupport.parkNanos(PAUSE_NANOS);
+                LockSupport.parkNanos(RETRY_DELAY_NANOS);
             }
         }
     }
 
-    private <T> T await(CompletableFuture<T> reply, String... words) {
+    private <T> T await(CompletableFuture<T> reply, String... command) {
         try {
             return reply.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
             throw new RedisCommandTimeoutException(
-                    this + " did not answer " + name(words) + " within " + timeout.toMillis() + " ms");
+                    this + " did not answer " + commandName(command) + " within " + timeout.toMillis() + " ms");
         } catch (ExecutionException e) {
-            throw explained(e, words);
+            throw translateFailure(e, command);
         } catch (InterruptedException e) {
-            Thread.currentThread().interrupt(); // only in a trial: a switchover has its own thread
+            Thread.currentThread().interrupt(); // never in a switchover, which has its own thread
             throw new RedisCommandInterruptedException(e);
         }
     }
 
     /** Describes a command's failure for people. An error reply keeps its type, {@link RedisCommandExecutionException}. */
-    public RedisException explained(Throwable failure, String... words) {
+    public RedisException translateFailure(Throwable failure, String... command) {
         String reply = ErrorReplies.of(failure);
         if (reply != null) {
-            String next = ErrorCode.of(reply) == ErrorCode.NOPERM
-                    ? "; grant its user +" + name(words).replace(' ', '|').toLowerCase(Locale.ROOT)
+            String permissionHint = ErrorCode.of(reply) == ErrorCode.NOPERM
+                    ? "; grant its user +"
+                            + commandName(command).replace(' ', '|').toLowerCase(Locale.ROOT)
                     : "";
             return new RedisCommandExecutionException(
-                    this + " answered " + name(words) + " with: " + reply + next, failure);
+                    this + " answered " + commandName(command) + " with: " + reply + permissionHint, failure);
         }
         return new RedisConnectionException(
-                this + " could not be asked " + name(words) + ": " + explanation.apply(failure), failure);
+                this + " could not be asked " + commandName(command) + ": " + failureDescriber.apply(failure), failure);
     }
 
     /** The command's name without its arguments, which would not help a reader, or would show secrets. */
-    private static String name(String... words) {
-        return CONTAINERS.contains(words[0]) ? words[0] + " " + words[1] : words[0];
+    private static String commandName(String... command) {
+        return CONTAINER_COMMANDS.contains(command[0]) ? command[0] + " " + command[1] : command[0];
     }
 
     @Override
@@ -233,8 +237,8 @@ public final class AdminConnection {
     }
 
     public CompletableFuture<Void> close() {
-        CompletableFuture<StatefulRedisConnection<String, String>> old = opening;
-        opening = null;
+        CompletableFuture<StatefulRedisConnection<String, String>> old = connectionFuture;
+        connectionFuture = null;
         return old == null
                 ? CompletableFuture.completedFuture(null)
                 : old.thenCompose(StatefulRedisConnection::closeAsync).exceptionally(neverOpened -> null);

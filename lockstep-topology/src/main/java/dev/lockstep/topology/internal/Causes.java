@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The search among the causes of an exception. */
+/** Searches the cause chain of an exception. */
 public final class Causes {
 
     private Causes() {}
@@ -12,8 +12,8 @@ public final class Causes {
     /** The failure and its causes, the root last. Each appears once, even if the causes form a ring. */
     public static List<Throwable> of(@Nullable Throwable failure) {
         List<Throwable> chain = new ArrayList<>();
-        for (Throwable at = failure; at != null && !chain.contains(at); at = at.getCause()) {
-            chain.add(at);
+        for (Throwable cause = failure; cause != null && !chain.contains(cause); cause = cause.getCause()) {
+            chain.add(cause);
         }
         return chain;
     }
@@ -28,7 +28,7 @@ public final class Causes {
     }
 
     /** The message of the root cause, or the name of its class if it has no message. */
-    public static String rootText(Throwable failure) {
+    public static String rootMessage(Throwable failure) {
         List<Throwable> chain = of(failure);
         Throwable root = chain.get(chain.size() - 1);
         return root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();

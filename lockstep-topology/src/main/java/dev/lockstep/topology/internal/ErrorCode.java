@@ -29,7 +29,7 @@ public enum ErrorCode {
     OTHER;
 
     /** Stands before an error that arose only at EXEC. */
-    private static final String ABORTED = "EXECABORT Transaction discarded because of: ";
+    private static final String EXECABORT_PREFIX = "EXECABORT Transaction discarded because of: ";
 
     private static final Map<String, ErrorCode> BY_NAME =
             Arrays.stream(values()).collect(Collectors.toUnmodifiableMap(ErrorCode::name, Function.identity()));
@@ -39,7 +39,7 @@ public enum ErrorCode {
         if (error == null) {
             return OTHER;
         }
-        String reason = error.startsWith(ABORTED) ? error.substring(ABORTED.length()) : error;
+        String reason = error.startsWith(EXECABORT_PREFIX) ? error.substring(EXECABORT_PREFIX.length()) : error;
         return BY_NAME.getOrDefault(reason.split(" ", 2)[0], OTHER);
     }
 
@@ -48,12 +48,12 @@ public enum ErrorCode {
     }
 
     /** Whether the server has not run the command, and it may succeed later, here or at another node. Other errors recur on each retry. */
-    public boolean isPassing() {
-        return isPassingForReads() || this == READONLY || this == NOREPLICAS || this == OOM || this == MISCONF;
+    public boolean isTransient() {
+        return isTransientForReads() || this == READONLY || this == NOREPLICAS || this == OOM || this == MISCONF;
     }
 
-    /** As {@link #isPassing}, without the errors with which a server refuses only writes. */
-    public boolean isPassingForReads() {
+    /** As {@link #isTransient}, without the errors with which a server refuses only writes. */
+    public boolean isTransientForReads() {
         return isRedirect()
                 || this == TRYAGAIN
                 || this == CLUSTERDOWN

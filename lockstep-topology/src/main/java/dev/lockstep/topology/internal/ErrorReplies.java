@@ -5,11 +5,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Tells an endpoint that lacks a command from one that is busy or forbids it, and a proxy's own errors from a server's. */
+/** Classifies error replies: unsupported commands, transient or permission errors, and the errors that proxies generate themselves. */
 public final class ErrorReplies {
 
     /** Services word "no such command" in many ways, so this lists the errors that mean something else. */
-    private static final List<String> OF_THE_MOMENT_OR_USER = List.of(
+    private static final List<String> TRANSIENT_OR_AUTH_PREFIXES = List.of(
             "NOPERM",
             "NOAUTH",
             "WRONGPASS",
@@ -26,10 +26,10 @@ public final class ErrorReplies {
             "ERR max ");
 
     /** Of Envoy, Predixy and twemproxy. */
-    private static final List<String> NOT_PASSED_ON =
+    private static final List<String> NOT_FORWARDED_PREFIXES =
             List.of("no upstream host", "ERR no server", "ERR Connection refused", "ERR No route to host");
 
-    private static final List<String> NOT_ANSWERED = List.of(
+    private static final List<String> UPSTREAM_FAILURE_PREFIXES = List.of(
             "upstream failure",
             "upstream protocol error",
             "ERR server connection close",
@@ -40,16 +40,16 @@ public final class ErrorReplies {
     private ErrorReplies() {}
 
     /** The reply, or null if the endpoint does not offer the command. A missing permission stays a failure. */
-    public static <T> CompletableFuture<@Nullable T> ifOffered(CompletableFuture<T> reply) {
-        CompletableFuture<@Nullable T> offered = new CompletableFuture<>();
+    public static <T> CompletableFuture<@Nullable T> nullIfUnsupported(CompletableFuture<T> reply) {
+        CompletableFuture<@Nullable T> result = new CompletableFuture<>();
         CompletableFuture<T> unused = reply.whenComplete((value, failure) -> {
-            if (failure == null || isNotOffered(of(failure))) {
-                offered.complete(value);
+            if (failure == null || isUnsupported(of(failure))) {
+                result.complete(value);
             } else {
-                offered.completeExceptionally(failure);
+                result.completeExceptionally(failure);
             }
         });
-        return offered;
+        return result;
     }
 
     /** The error reply among the causes; null if there is none. */
@@ -58,31 +58,31 @@ public final class ErrorReplies {
         return reply == null ? null : reply.getMessage();
     }
 
-    /** Whether this error of one of Lockstep's own questions says that the endpoint does not offer the command. */
-    public static boolean isNotOffered(@Nullable String error) {
+    /** Whether the error means that the endpoint does not support the command. Valid only for Lockstep's own, well-formed commands. */
+    public static boolean isUnsupported(@Nullable String error) {
         return error != null
-                && !isOneOf(error, OF_THE_MOMENT_OR_USER)
-                && !isNotPassedOn(error)
-                && !isNotAnswered(error);
+                && !startsWithAny(error, TRANSIENT_OR_AUTH_PREFIXES)
+                && !isNotForwarded(error)
+                && !isUpstreamFailure(error);
     }
 
-    /** As {@link #isNotOffered}, or the user may not run the command. */
-    public static boolean isForbidden(@Nullable String error) {
-        return isNotOffered(error) || ErrorCode.of(error) == ErrorCode.NOPERM;
+    /** As {@link #isUnsupported}, or the user may not run the command. */
+    public static boolean isUnsupportedOrDenied(@Nullable String error) {
+        return isUnsupported(error) || ErrorCode.of(error) == ErrorCode.NOPERM;
     }
 
     /** Whether a proxy says that it has no server for the command, which has therefore not run. */
-    public static boolean isNotPassedOn(@Nullable String error) {
-        return isOneOf(error, NOT_PASSED_ON);
+    public static boolean isNotForwarded(@Nullable String error) {
+        return startsWithAny(error, NOT_FORWARDED_PREFIXES);
     }
 
     /** Whether a proxy says that its server did not answer the command, which may have run. */
-    public static boolean isNotAnswered(@Nullable String error) {
-        return isOneOf(error, NOT_ANSWERED);
+    public static boolean isUpstreamFailure(@Nullable String error) {
+        return startsWithAny(error, UPSTREAM_FAILURE_PREFIXES);
     }
 
-    private static boolean isOneOf(@Nullable String error, List<String> beginnings) {
-        return error != null && beginnings.stream().anyMatch(error::startsWith);
+    private static boolean startsWithAny(@Nullable String error, List<String> prefixes) {
+        return error != null && prefixes.stream().anyMatch(error::startsWith);
     }
 
     /** Whether the text contains the reply of a server that has reached {@code maxclients}. */

@@ -15,31 +15,31 @@ public final class FileText {
     private FileText() {}
 
     /**
-     * Drops the byte order mark, which editors and shells on Windows write.
+     * Decodes the bytes without the byte order mark, which editors and shells on Windows write.
      *
-     * @throws CharacterCodingException if the bytes are no text in that encoding, and {@code onMistake} is to report it
+     * @throws CharacterCodingException if the input is malformed and {@code onError} is {@code REPORT}
      */
-    public static String decode(byte[] bytes, CodingErrorAction onMistake) throws CharacterCodingException {
+    public static String decode(byte[] bytes, CodingErrorAction onError) throws CharacterCodingException {
         Charset charset = StandardCharsets.UTF_8;
-        int mark = 0;
-        if (begins(bytes, 0xEF, 0xBB, 0xBF)) {
-            mark = 3;
-        } else if (begins(bytes, 0xFF, 0xFE)) {
+        int bomLength = 0;
+        if (startsWith(bytes, 0xEF, 0xBB, 0xBF)) {
+            bomLength = 3;
+        } else if (startsWith(bytes, 0xFF, 0xFE)) {
             charset = StandardCharsets.UTF_16LE;
-            mark = 2;
-        } else if (begins(bytes, 0xFE, 0xFF)) {
+            bomLength = 2;
+        } else if (startsWith(bytes, 0xFE, 0xFF)) {
             charset = StandardCharsets.UTF_16BE;
-            mark = 2;
+            bomLength = 2;
         }
         return charset.newDecoder()
-                .onMalformedInput(onMistake)
-                .onUnmappableCharacter(onMistake)
-                .decode(ByteBuffer.wrap(bytes, mark, bytes.length - mark))
+                .onMalformedInput(onError)
+                .onUnmappableCharacter(onError)
+                .decode(ByteBuffer.wrap(bytes, bomLength, bytes.length - bomLength))
                 .toString();
     }
 
-    /** Why a file cannot be read, in words for people. */
-    public static String trouble(IOException failure) {
+    /** A user-facing reason why a file cannot be read. */
+    public static String describeFailure(IOException failure) {
         if (failure instanceof NoSuchFileException) {
             return "there is no such file";
         }
@@ -49,12 +49,12 @@ public final class FileText {
         return String.valueOf(failure.getMessage());
     }
 
-    private static boolean begins(byte[] bytes, int... mark) {
-        if (bytes.length < mark.length) {
+    private static boolean startsWith(byte[] bytes, int... prefix) {
+        if (bytes.length < prefix.length) {
             return false;
         }
-        for (int i = 0; i < mark.length; i++) {
-            if ((bytes[i] & 0xFF) != mark[i]) {
+        for (int i = 0; i < prefix.length; i++) {
+            if ((bytes[i] & 0xFF) != prefix[i]) {
                 return false;
             }
         }

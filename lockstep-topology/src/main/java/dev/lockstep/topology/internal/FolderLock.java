@@ -13,13 +13,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Lets one user at a time have a folder, in this process or another. The system releases it when its process ends. */
+/**
+ * An exclusive lock on a folder, within and across processes, based on a lock file. The operating system releases it when the process ends.
+ */
 public final class FolderLock implements Closeable {
 
     /** The files that this process has locked. The file lock cannot guard those: closing any channel to the file releases it. */
-    private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
+    private static final Set<Path> LOCKED_FILES = ConcurrentHashMap.newKeySet();
 
-    private static final String OWN_ID = Long.toString(ProcessHandle.current().pid());
+    private static final String OWN_PID = Long.toString(ProcessHandle.current().pid());
 
     private final Path file;
     private final FileChannel channel;
@@ -30,23 +32,27 @@ public final class FolderLock implements Closeable {
     }
 
     /**
-     * @param file the real path of a file in the folder
-     * @param refusal makes the exception from the ID of the process that has the folder
+     * Acquires the lock, or fails at once.
+     *
+     * @param file the real path of the lock file
+     * @param lockedException creates the exception from the PID of the lock's holder
      */
-    public static <E extends Exception> FolderLock take(
-            Path file, Function<String, E> refusal, FileAttribute<?>... rights) throws IOException, E {
-        if (!HELD.add(file)) {
-            throw refusal.apply(OWN_ID);
+    public static <E extends Exception> FolderLock acquire(
+            Path file, Function<String, E> lockedException, FileAttribute<?>... attributes) throws IOException, E {
+        if (!LOCKED_FILES.add(file)) {
+            throw lockedException.apply(OWN_PID);
         }
         FileChannel channel = null;
         try {
             channel = FileChannel.open(
-                    file, Set.of(StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE), rights);
+                    file,
+                    Set.of(StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE),
+                    attributes);
             if (channel.tryLock() == null) {
                 ByteBuffer bytes = ByteBuffer.allocate(32);
                 channel.read(bytes, 0);
                 String owner = new String(bytes.array(), 0, bytes.position(), StandardCharsets.US_ASCII).strip();
-                throw refusal.apply(owner.isEmpty() ? "(unknown)" : owner);
+                throw lockedException.apply(owner.isEmpty() ? "(unknown)" : owner);
             }
             return new FolderLock(file, channel);
         } catch (Exception e) {
@@ -55,11 +61,11 @@ public final class FolderLock implements Closeable {
         }
     }
 
-    /** Writes the ID of this process into the file, for the refusals of others. Releases the lock if that fails, as on a full disk. */
-    public FolderLock signed() throws IOException {
+    /** Writes this process's PID into the file, for other processes' error messages. Releases the lock if that fails, as on a full disk. */
+    public FolderLock writePid() throws IOException {
         try {
             // It overwrites the former ID, because a full disk would give no room for a new one.
-            channel.truncate(channel.write(StandardCharsets.US_ASCII.encode(OWN_ID + "\n"), 0));
+            channel.truncate(channel.write(StandardCharsets.US_ASCII.encode(OWN_PID + "\n"), 0));
             return this;
         } catch (IOException e) {
             release(file, channel);
@@ -73,7 +79,7 @@ public final class FolderLock implements Closeable {
                 channel.close();
             }
         } finally {
-            HELD.remove(file);
+            LOCKED_FILES.remove(file);
         }
     }
 

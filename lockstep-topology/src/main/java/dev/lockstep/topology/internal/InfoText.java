@@ -51,9 +51,9 @@ public record InfoText(String command, String text) {
         return value;
     }
 
-    public long number(String name, long otherwise) {
+    public long number(String name, long defaultValue) {
         String value = field(name);
-        return value == null || value.isEmpty() ? otherwise : number(command, name, value);
+        return value == null || value.isEmpty() ? defaultValue : number(command, name, value);
     }
 
     /** Parses a value, or a part of one, from the reply to {@code command}. */

@@ -14,18 +14,18 @@ import java.util.regex.Pattern;
 public record Keyspace(int database, long keys, long expires, long withExpiringFields) {
 
     private static final Pattern LINE = Pattern.compile("db(\\d+):keys=(\\d+)(?:,expires=(\\d+))?");
-    /** In the words of Redis and of Valkey. */
+    /** Redis and Valkey name this field differently. */
     private static final Pattern EXPIRING_FIELDS = Pattern.compile(",(?:subexpiry|keys_with_volatile_items)=(\\d+)");
 
-    /** The least that the name of a key takes in the replication stream. */
-    private static final long KEY_BYTES = 6;
+    /** The minimum size of a key name in the replication stream. */
+    private static final long MIN_BYTES_PER_KEY = 6;
 
-    /** How many keys so many bytes of the replication stream can add or remove, unless they flush. */
-    public static long mostKeysNamedIn(long bytes) {
-        return bytes / KEY_BYTES;
+    /** An upper bound on the keys that this many bytes of replication stream can add or remove, unless they contain a flush. */
+    public static long maxKeysChangedBy(long streamBytes) {
+        return streamBytes / MIN_BYTES_PER_KEY;
     }
 
-    public static long keysIn(List<Keyspace> databases) {
+    public static long totalKeys(List<Keyspace> databases) {
         return databases.stream().mapToLong(Keyspace::keys).sum();
     }
 

@@ -26,7 +26,7 @@ public record NodeLine(
         Map<Integer, String> migrating,
         Map<Integer, String> importing) {
 
-    private static final int FIRST_SLOT = 8;
+    private static final int FIRST_SLOT_FIELD = 8;
 
     /** The slots from {@code first} to {@code last}, both included. */
     public record Range(int first, int last) {
@@ -66,58 +66,59 @@ public record NodeLine(
     public static NodeLine parse(String line) {
         try {
             // Java splits at a single character without a regular expression, and a large cluster has many lines.
-            return read(line.strip().split(line.contains("  ") ? " +" : " ", -1));
+            return parseFields(line.strip().split(line.contains("  ") ? " +" : " ", -1));
         } catch (IllegalArgumentException e) {
-            throw unreadable(line, e);
+            throw parseError(line, e);
         }
     }
 
     /** The error for a line with a word that cannot be understood. */
-    public static IllegalArgumentException unreadable(String line, IllegalArgumentException why) {
-        String seen = line.length() > 120 ? line.substring(0, 120) + "…" : line;
+    public static IllegalArgumentException parseError(String line, IllegalArgumentException cause) {
+        String excerpt = line.length() > 120 ? line.substring(0, 120) + "…" : line;
         return new IllegalArgumentException(
-                "CLUSTER NODES says \"" + seen + "\", which cannot be read (" + why.getMessage()
+                "CLUSTER NODES says \"" + excerpt + "\", which cannot be read (" + cause.getMessage()
                         + "); expected id, address, flags, primary, times, epoch, link and slots",
-                why);
+                cause);
     }
 
-    private static NodeLine read(String[] words) {
-        if (words.length < FIRST_SLOT) {
-            throw new IllegalArgumentException("it has " + words.length + " words");
+    /** The fields are: ID, address, flags, primary ID, ping sent, pong received, epoch, link state, and then the slots. */
+    private static NodeLine parseFields(String[] fields) {
+        if (fields.length < FIRST_SLOT_FIELD) {
+            throw new IllegalArgumentException("it has " + fields.length + " words");
         }
-        long epoch = Long.parseLong(words[6]);
+        long epoch = Long.parseLong(fields[6]);
         if (epoch < 0) {
             throw new IllegalArgumentException("epoch " + epoch);
         }
         NodeLine line = new NodeLine(
-                words[0],
-                words[1],
-                List.of(words[2].split(",", -1)),
-                words[3].equals("-") ? null : words[3],
+                fields[0],
+                fields[1],
+                List.of(fields[2].split(",", -1)),
+                fields[3].equals("-") ? null : fields[3],
                 epoch,
                 new ArrayList<>(),
                 new HashMap<>(),
                 new HashMap<>());
-        for (int i = FIRST_SLOT; i < words.length; i++) {
-            line.addSlots(words[i]);
+        for (int i = FIRST_SLOT_FIELD; i < fields.length; i++) {
+            line.addSlots(fields[i]);
         }
         return line;
     }
 
     /** {@code 7}, {@code 7-9}, {@code [7->-id]} or {@code [7-<-id]}. */
-    private void addSlots(String word) {
-        int dash = word.indexOf('-');
-        if (!word.startsWith("[")) {
-            int first = Integer.parseInt(dash < 0 ? word : word.substring(0, dash));
-            ranges.add(new Range(first, dash < 0 ? first : Integer.parseInt(word.substring(dash + 1))));
+    private void addSlots(String field) {
+        int dash = field.indexOf('-');
+        if (!field.startsWith("[")) {
+            int first = Integer.parseInt(dash < 0 ? field : field.substring(0, dash));
+            ranges.add(new Range(first, dash < 0 ? first : Integer.parseInt(field.substring(dash + 1))));
             return;
         }
-        boolean leaves = word.startsWith("->-", dash);
-        if (!word.endsWith("]") || !(leaves || word.startsWith("-<-", dash))) {
-            throw new IllegalArgumentException("moving slot " + word);
+        boolean isMigrating = field.startsWith("->-", dash);
+        if (!field.endsWith("]") || !(isMigrating || field.startsWith("-<-", dash))) {
+            throw new IllegalArgumentException("moving slot " + field);
         }
-        int slot = Integer.parseInt(word.substring(1, dash));
-        (leaves ? migrating : importing).put(slot, word.substring(dash + 3, word.length() - 1));
+        int slot = Integer.parseInt(field.substring(1, dash));
+        (isMigrating ? migrating : importing).put(slot, field.substring(dash + 3, field.length() - 1));
     }
 
     /** Whether the line is about the reporting node itself. */

@@ -3,67 +3,74 @@ package dev.lockstep.topology.internal;
 import java.util.concurrent.TimeUnit;
 
 /**
- * How often one client asks and dials a server in an outage, so that all clients together stay within a budget: pure functions.
+ * Computes one client's polling and reconnect intervals in an outage, so that all clients together stay within a fixed rate per server.
  *
- * <p>A client estimates the number of clients from the server's connections before the outage. Each client has two there.
+ * <p>The number of clients is estimated from the server's connection count before the outage, at two connections per client.
  */
 public final class PollBudget {
 
     /** The count of connections where the endpoint reports none. */
-    public static final int UNKNOWN = 0;
+    public static final int UNKNOWN_CONNECTION_COUNT = 0;
 
-    public static final long LONGEST_DIAL_PAUSE = TimeUnit.SECONDS.toNanos(1);
+    public static final long MAX_DIAL_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /**
      * For how long a connection stays open that has found the wrong server. A load balancer that picks the server with the fewest
      * connections would otherwise pick the same one for ever.
      */
-    public static final long MISS_STAYS = TimeUnit.SECONDS.toNanos(1);
+    public static final long MISMATCH_LINGER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final long POLLS_PER_SECOND = 1_400;
     private static final long DIALS_PER_SECOND = 500;
-    private static final long QUESTIONS_PER_SECOND = 500;
-    private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
+    private static final long REPLICA_QUERIES_PER_SECOND = 500;
+    private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** A promotion is seen when it happens. */
-    private static final long QUICK_POLL = TimeUnit.MILLISECONDS.toNanos(15);
+    /** Short enough to notice a promotion almost at once. */
+    private static final long FAST_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(15);
 
-    private static final long QUICK_FOR = TimeUnit.SECONDS.toNanos(30);
-    private static final long PATIENT_POLL = TimeUnit.MILLISECONDS.toNanos(100);
-    private static final long IDLE_POLL = TimeUnit.MILLISECONDS.toNanos(250);
-    private static final long LONGEST_POLL = TimeUnit.SECONDS.toNanos(2);
-    private static final long FIRST_DIAL_PAUSE = TimeUnit.MILLISECONDS.toNanos(10);
-    private static final long HURRIED_DIAL_PAUSE = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long FAST_POLL_WINDOW_NANOS = TimeUnit.SECONDS.toNanos(30);
+    private static final long SLOW_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long IDLE_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long MAX_POLL_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long INITIAL_DIAL_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final long MAX_URGENT_DIAL_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private PollBudget() {}
 
     /**
      * The nanoseconds between two polls of a node whose shard has no primary.
      *
-     * @param away for how long the primary has not answered. The first second is quick also without calls, for a switchover
+     * @param outageNanos for how long the primary has not answered. The first second is quick also without calls, for a switchover
      */
-    public static long poll(long away, boolean callsWait, int connections) {
-        long wanted = callsWait || away < SECOND ? (away < QUICK_FOR ? QUICK_POLL : PATIENT_POLL) : IDLE_POLL;
-        return Math.max(wanted, Math.min(LONGEST_POLL, share(connections, POLLS_PER_SECOND)));
+    public static long pollIntervalNanos(long outageNanos, boolean hasWaitingCalls, int connections) {
+        long desiredNanos = hasWaitingCalls || outageNanos < SECOND_NANOS
+                ? (outageNanos < FAST_POLL_WINDOW_NANOS ? FAST_POLL_NANOS : SLOW_POLL_NANOS)
+                : IDLE_POLL_NANOS;
+        return Math.max(desiredNanos, Math.min(MAX_POLL_NANOS, fairIntervalNanos(connections, POLLS_PER_SECOND)));
     }
 
     /** The nanoseconds between two attempts to connect, after this many attempts in a row. */
-    public static long dial(int attempts, boolean callsWait, int connections) {
-        long longest = callsWait && connections != UNKNOWN ? HURRIED_DIAL_PAUSE : LONGEST_DIAL_PAUSE;
-        return Math.max(growing(attempts, longest), Math.min(LONGEST_DIAL_PAUSE, share(connections, DIALS_PER_SECOND)));
+    public static long dialDelayNanos(int attempts, boolean hasWaitingCalls, int connections) {
+        long maxNanos = hasWaitingCalls && connections != UNKNOWN_CONNECTION_COUNT
+                ? MAX_URGENT_DIAL_DELAY_NANOS
+                : MAX_DIAL_DELAY_NANOS;
+        return Math.max(
+                backoffNanos(attempts, maxNanos),
+                Math.min(MAX_DIAL_DELAY_NANOS, fairIntervalNanos(connections, DIALS_PER_SECOND)));
     }
 
-    /** The nanoseconds between two questions to a replica that does not advance, for writes that wait for it. */
-    public static long question(int connections) {
-        return Math.min(LONGEST_POLL, share(connections, QUESTIONS_PER_SECOND));
+    /** The delay between offset queries to a replica that does not advance, while writes wait for it. */
+    public static long replicaQueryDelayNanos(int connections) {
+        return Math.min(MAX_POLL_NANOS, fairIntervalNanos(connections, REPLICA_QUERIES_PER_SECOND));
     }
 
-    /** A pause that doubles with each attempt, up to the longest. */
-    public static long growing(int attempts, long longest) {
-        return Math.min(longest, FIRST_DIAL_PAUSE << Math.min(Math.max(0, attempts - 1), 20));
+    /** A delay that doubles with each attempt, up to the maximum. */
+    public static long backoffNanos(int attempts, long maxNanos) {
+        return Math.min(maxNanos, INITIAL_DIAL_DELAY_NANOS << Math.min(Math.max(0, attempts - 1), 20));
     }
 
-    private static long share(int connections, long perSecond) {
-        return connections / 2 * SECOND / perSecond;
+    /** The interval per client at which all clients together reach the given rate. */
+    private static long fairIntervalNanos(int connections, long perSecond) {
+        return connections / 2 * SECOND_NANOS / perSecond;
     }
 }

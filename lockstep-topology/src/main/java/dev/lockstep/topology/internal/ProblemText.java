@@ -8,22 +8,22 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ProblemText {
 
-    public static final String NOT_ASKED = "not asked yet";
+    public static final String NOT_POLLED = "not asked yet";
     public static final String FOREIGN = "from here, its address leads to another server with other data";
     public static final String REFUSED = "nothing listens there";
     public static final String UNRESOLVED = "its host name does not resolve";
-    public static final String LATE = "it does not answer in time";
+    public static final String TIMED_OUT = "it does not answer in time";
     public static final String NO_ANSWER_WITHIN = "no answer within ";
     public static final String FORBIDDEN_CLIENT = "the user may not run CLIENT ";
 
     private ProblemText() {}
 
-    /** Whether the server has neither answered nor failed to. */
-    public static boolean isNotAsked(@Nullable String problem) {
-        return NOT_ASKED.equals(problem);
+    /** Whether the server's first poll has not completed. */
+    public static boolean isNotPolled(@Nullable String problem) {
+        return NOT_POLLED.equals(problem);
     }
 
-    /** Whether the reason for an unkept promise is a missing permission, which says nothing about the endpoint. */
+    /** Whether a client guarantee is unavailable only because of an ACL rule, rather than a limitation of the endpoint. */
     public static boolean isMissingPermission(String reason) {
         return reason.startsWith(FORBIDDEN_CLIENT);
     }

@@ -79,7 +79,7 @@ public record ServerVersion(String product, String text, int major, int minor, i
     }
 
     /** Whether both have the same product and the same first two numbers. The third number changes no format. */
-    public boolean isSameLine(ServerVersion other) {
+    public boolean isSameMinorRelease(ServerVersion other) {
         return product.equals(other.product) && major == other.major && minor == other.minor;
     }
 

@@ -11,11 +11,12 @@ public final class Spelling {
 
     /** The nearest words, and those that start with the typed text; none if all are too different. */
     public static List<String> nearest(String typed, Collection<String> words) {
-        int most = Math.min(MAX_DISTANCE, typed.length() / 2);
-        int least = words.stream().mapToInt(word -> distance(typed, word)).min().orElse(Integer.MAX_VALUE);
+        int maxDistance = Math.min(MAX_DISTANCE, typed.length() / 2);
+        int minDistance =
+                words.stream().mapToInt(word -> distance(typed, word)).min().orElse(Integer.MAX_VALUE);
         return words.stream()
                 .filter(word -> (typed.length() > 1 && word.startsWith(typed))
-                        || (least <= most && distance(typed, word) == least))
+                        || (minDistance <= maxDistance && distance(typed, word) == minDistance))
                 .toList();
     }
 
@@ -29,13 +30,13 @@ public final class Spelling {
                     continue;
                 }
                 boolean same = typed.charAt(i - 1) == word.charAt(j - 1);
-                int least = Math.min(
+                int minDistance = Math.min(
                         distance[i - 1][j - 1] + (same ? 0 : 1), 1 + Math.min(distance[i - 1][j], distance[i][j - 1]));
-                boolean exchanged = i > 1
+                boolean transposed = i > 1
                         && j > 1
                         && typed.charAt(i - 1) == word.charAt(j - 2)
                         && typed.charAt(i - 2) == word.charAt(j - 1);
-                distance[i][j] = exchanged ? Math.min(least, distance[i - 2][j - 2] + 1) : least;
+                distance[i][j] = transposed ? Math.min(minDistance, distance[i - 2][j - 2] + 1) : minDistance;
             }
         }
         return distance[typed.length()][word.length()];

@@ -26,20 +26,20 @@ class AdminConnectionTest {
     @CsvSource({"Currently not connected. Commands are rejected., 5", "Connection disconnected, 1"})
     void an_order_is_repeated_only_if_it_was_not_sent(String message, int expected) {
         AdminConnection connection = new AdminConnection(
-                "h:1", () -> failing(new RedisException(message)), Duration.ofSeconds(5), Causes::rootText);
+                "h:1", () -> failing(new RedisException(message)), Duration.ofSeconds(5), Causes::rootMessage);
 
-        assertThatThrownBy(() -> connection.ask("CLIENT", "PAUSE", "1"))
+        assertThatThrownBy(() -> connection.execute("CLIENT", "PAUSE", "1"))
                 .hasMessage("h:1 could not be asked CLIENT PAUSE: " + message);
         assertThat(tries).hasValue(expected);
     }
 
     @Test
     void a_query_is_repeated_after_any_failure_but_an_error_reply() {
-        assertThat(AdminConnection.retried(() -> failing(new RedisException("Connection disconnected"))))
+        assertThat(AdminConnection.withRetries(() -> failing(new RedisException("Connection disconnected"))))
                 .failsWithin(Duration.ofSeconds(10));
         assertThat(tries.getAndSet(0)).isEqualTo(5);
 
-        assertThat(AdminConnection.retried(() -> failing(new RedisCommandExecutionException("NOPERM"))))
+        assertThat(AdminConnection.withRetries(() -> failing(new RedisCommandExecutionException("NOPERM"))))
                 .isCompletedExceptionally();
         assertThat(tries).hasValue(1);
     }

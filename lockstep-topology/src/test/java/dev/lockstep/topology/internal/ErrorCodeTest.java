@@ -30,7 +30,7 @@ class ErrorCodeTest {
     })
     void the_first_word_says_whether_a_retry_may_help(String error, ErrorCode code, boolean passing, boolean forReads) {
         assertThat(ErrorCode.of(error)).isEqualTo(code);
-        assertThat(code.isPassing()).isEqualTo(passing);
-        assertThat(code.isPassingForReads()).isEqualTo(forReads);
+        assertThat(code.isTransient()).isEqualTo(passing);
+        assertThat(code.isTransientForReads()).isEqualTo(forReads);
     }
 }

@@ -54,6 +54,7 @@ class ServerVersionTest {
 
         assertThat(version.atLeast(7, 2)).isEqualTo(atLeast);
         assertThat(version.isRedisBefore(7, 2)).isEqualTo(redisBefore);
-        assertThat(version.isSameLine(ServerVersion.parse("redis 7.2.4"))).isEqualTo(sameLine);
+        assertThat(version.isSameMinorRelease(ServerVersion.parse("redis 7.2.4")))
+                .isEqualTo(sameLine);
     }
 }

@@ -10,12 +10,12 @@ import dev.lockstep.client.StaleReadException;
 import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.ConditionalWrites;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.command.KeySpec;
 import dev.lockstep.client.internal.command.Redirect;
-import dev.lockstep.client.internal.command.Request;
-import dev.lockstep.client.internal.history.Floor;
 import dev.lockstep.client.internal.history.KeyBuckets;
 import dev.lockstep.client.internal.history.PendingWrites;
+import dev.lockstep.client.internal.history.ReadFloor;
 import dev.lockstep.client.internal.history.ShardHistory;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.client.internal.runtime.Durations;
@@ -40,16 +40,17 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.scheduler.NonBlocking;
 
 /**
- * One command of the application, with its policy, its deadline and its outcome. A call ends exactly once.
+ * One application command with its policy, deadline and routing state. A call may be sent several times, on different links (connections),
+ * but completes exactly once. Its state determines the exception on failure: not sent, outcome unknown, or not confirmed by replicas.
  *
- * <p>A call passes from thread to thread. Only the thread that wins {@link #claim()} may end it.
+ * <p>A call passes from thread to thread. Only the thread that wins {@link #claim()} may complete it.
  */
 public final class Call {
 
     /** The slot of a call that was made while the client knew of no Redis Cluster. */
     public static final int NO_CLUSTER = -2;
 
-    private static final String BLOCKED_LOOP =
+    private static final String BLOCKED_LOOP_HINT =
             "Unless this JVM is overloaded or was paused, a callback of an asynchronous or reactive call"
                     + " blocks that thread. Move what blocks to another one, by thenApplyAsync or publishOn(Schedulers.boundedElastic())";
 
@@ -59,8 +60,8 @@ public final class Call {
                     + "|OOM (command not|allow-oom)|NOREPLICAS Not enough|MISCONF (\\w+ is configured|Errors)|ERR (Error compiling|Function not found|Number of keys"
                     + "|unknown command|wrong number of arguments for '(eval|fcall))");
 
-    /* UNSENT -> SENT when the event loop is about to write the call, SENT -> UNSENT when a lane takes it back, any state -> ENDED
-     * once. A single variable decides, so a call that has failed as "not sent" is never written afterwards. */
+    /* UNSENT -> SENT when the event loop is about to write the call, SENT -> UNSENT before a retry, any state -> ENDED once. A single
+     * variable decides, so a call that has failed as "not sent" is never written afterwards. */
     private static final int UNSENT = 0;
     private static final int SENT = 1;
     private static final int ENDED = 2;
@@ -77,38 +78,39 @@ public final class Call {
     }
 
     /** The link that has queued a call. */
-    public interface Carrier {
+    public interface QueuingLink {
         boolean isDead();
     }
 
     public final RedisCommand<?, ?, ?> command;
-    public final Request request;
+    public final EncodedRequest request;
     public final CommandTraits traits;
-    public final Policy policy;
+    public final CallPolicy policy;
     /** The slot of the call's keys in a Redis Cluster; -1 if it has no key. {@link #NO_CLUSTER} elsewhere. */
     public final int slot;
 
+    /** The hash buckets of the call's keys, by which a session tracks what it has seen. */
     public final KeyBuckets buckets;
     /** When the application made the call, by the scheduler's clock. */
-    public final long invokedAt;
+    public final long invokedAtNanos;
 
     private final long timeoutNanos;
 
     /** When the call times out. Moves earlier if a durable write has its own limit for the confirmation. */
-    public volatile long deadline;
+    public volatile long deadlineNanos;
 
-    /** Whether a proxy's servers have answered others since they left this call unanswered. Repeating it would then only load them. */
+    /** Whether a proxy's backends have answered other calls since they left this one unanswered. Another retry would only add load. */
     public volatile boolean lastTryAtProxy;
 
     /** Whether the codec is known to decode any bytes. If not, the reply is recorded first, and decoded where a failure is safe. */
     public boolean decodesSafely;
 
-    /** The shard or crossing that has the call; null until it is routed. */
+    /** The shard or slot handoff queue that has the call; null until it is routed. */
     private volatile @Nullable CallDestination destination;
     /** Says why the call is unsent, if its destination cannot know; null for nearly all calls. */
     public volatile @Nullable Supplier<String> waitReason;
 
-    /** Where the call counts as an unanswered write; null if it does not. */
+    /** The session's pending writes, while this call is counted among them; null otherwise. */
     private volatile @Nullable PendingWrites counted;
 
     private KeyBuckets pendingBuckets;
@@ -119,35 +121,35 @@ public final class Call {
     /** The application's thread that made the call. Set before the call is submitted. */
     public Thread caller;
 
-    /** Whether the call is in a {@link HeldCalls}. */
+    /** Whether the call is queued for lack of a primary or slot owner. */
     public volatile boolean held;
 
     /** The event loop thread that blocks until the call is answered; null for nearly all calls. */
-    private final @Nullable Thread blocked;
+    private final @Nullable Thread blockedEventLoop;
 
     /** Whether an {@code ASKING} must precede the call, because its node is importing the slot. */
-    public volatile boolean asking;
+    public volatile boolean needsAsking;
     /** How many redirects the call has got, or how many connections to a proxy have ended under it. */
     public int redirects;
 
     /** The link that has queued the call. Used only for the message of an exception, so a stale value does no harm. */
     @Nullable
-    public Carrier queuedOn;
+    public QueuingLink queuedOn;
 
-    /** The node that the call was last written to; null before that, and after {@link #takeBack}. */
+    /** The node that the call was last written to; null before that, and after {@link #markUnsent}. */
     public volatile @Nullable NodeAddress sentTo;
     /** Whether an earlier attempt was written and never answered. */
     public volatile boolean maybeApplied;
     /** The run ID of the only process that can continue the call's scan; null if any primary can execute the call. */
     @Nullable
-    public String boundTo;
+    public String scanServerId;
 
-    /** What the call scans, for {@code Scans}. */
-    public String iteration = "";
+    /** Identifies a scan by its command name and its key or shard. */
+    public String scanId = "";
 
-    /** A near cache's request to keep the value; null for nearly all calls, and once the call has left the tracked lane. */
+    /** A near cache's request to cache the value; null for other calls, and once the read is routed to an untracked connection. */
     @Nullable
-    public KeepRequest keep;
+    public CacheFillRequest cacheFill;
 
     /** How many times a replica has failed to answer the call. */
     public int replicasTried;
@@ -155,7 +157,10 @@ public final class Call {
     /** How old the call must be before it is next offered to the replicas, while it is held for a primary. */
     public long nextRerouteAgeNanos;
 
-    /** The silent primary on which an attempt was last abandoned. Not twice there, since the read itself may be the slow command. */
+    /**
+     * The unresponsive primary on which an attempt was last abandoned. That happens only once there, since this read may be the slow
+     * command.
+     */
     public @Nullable NodeAddress abandonedOn;
 
     /** Whether a replica has answered with a redirection, such as the CLUSTERDOWN of an election. */
@@ -163,21 +168,21 @@ public final class Call {
 
     // For the counters, which count a read once however often it is rerouted.
     public boolean rerouted;
-    public boolean fellToPrimary;
+    public boolean fellBackToPrimary;
     public boolean foundNoReplica;
 
-    /** The position that a replica must have reached to answer the call; null if any position will do. */
+    /** The replication position that a replica must have reached to answer the call; null if any will do. */
     @Nullable
-    public Position required;
+    public Position requiredPosition;
 
-    /** Links the calls that the sweep of {@link Deadlines} has not seen yet. */
+    /** Links the calls that the sweep of {@link DeadlineSweeper} has not seen yet. */
     @Nullable
-    Call addedBefore;
+    Call previousInStack;
 
     /** Makes the exception for an executed write that waits for replicas; null until it waits. */
-    private volatile @Nullable Function<String, RedisException> unconfirmed;
+    private volatile @Nullable Function<String, RedisException> notDurableFactory;
 
-    /** Fences the call's own connection if the call ends without a reply; null for a call on a shared link. */
+    /** Kills the call's dedicated connection if the call ends without a reply, so that it cannot run late; null on a shared link. */
     @GuardedBy("this")
     private @Nullable Runnable fence;
 
@@ -185,27 +190,32 @@ public final class Call {
 
     private volatile int state;
 
-    /** @param request the command as {@link Request#of} encodes it */
+    /** @param request the command as {@link EncodedRequest#of} encodes it */
     public Call(
-            RedisCommand<?, ?, ?> command, Request request, CommandTraits traits, int slot, Policy policy, long now) {
+            RedisCommand<?, ?, ?> command,
+            EncodedRequest request,
+            CommandTraits traits,
+            int slot,
+            CallPolicy policy,
+            long nowNanos) {
         this.command = command;
         this.request = request;
         this.traits = traits;
         this.slot = slot;
         this.policy = policy;
         if (policy.readsReplicas()) {
-            policy.floors().wantPositions();
+            policy.floors().enablePositionTracking();
         }
         this.buckets = policy.floors().bucketsOf(command, traits, request);
         this.pendingBuckets = buckets;
-        if (traits.isWrite() && ConditionalWrites.onlyReads(command.getType(), request)) {
+        if (traits.isWrite() && ConditionalWrites.isReadOnly(command.getType(), request)) {
             readOnly = true;
         }
-        this.invokedAt = now;
+        this.invokedAtNanos = nowNanos;
         this.timeoutNanos = policy.timeoutNanos();
-        this.deadline = now + timeoutNanos;
+        this.deadlineNanos = nowNanos + timeoutNanos;
         this.caller = Thread.currentThread();
-        this.blocked = caller instanceof FastThreadLocalThread && isWaitedFor(command) ? caller : null;
+        this.blockedEventLoop = caller instanceof FastThreadLocalThread && isWaitedFor(command) ? caller : null;
     }
 
     private static boolean isWaitedFor(RedisCommand<?, ?, ?> command) {
@@ -213,8 +223,8 @@ public final class Call {
     }
 
     /** Fails the call if its reply would arrive on the very thread that waits for it; false otherwise. */
-    public boolean failsIfBlocking(Connection answering) {
-        if (!blocksLoopOf(answering)) {
+    public boolean failIfWouldDeadlock(Connection connection) {
+        if (!blocksEventLoopOf(connection)) {
             return false;
         }
         if (maybeApplied) {
@@ -229,15 +239,14 @@ public final class Call {
         return true;
     }
 
-    public boolean blocksLoopOf(Connection answering) {
-        return blocked != null && answering.isEventLoop(blocked);
+    public boolean blocksEventLoopOf(Connection connection) {
+        return blockedEventLoop != null && connection.isEventLoop(blockedEventLoop);
     }
 
-    /** Notes the shard or crossing that has the call from now on. */
-    public void goesTo(CallDestination to) {
-        destination = to;
-        if (asking) { // saves most calls a volatile write
-            asking = false;
+    public void setDestination(CallDestination target) {
+        destination = target;
+        if (needsAsking) { // saves most calls a volatile write
+            needsAsking = false;
         }
     }
 
@@ -245,9 +254,9 @@ public final class Call {
         return destination;
     }
 
-    /** What the call's session has seen of the shard. */
-    public Floor floor(ShardHistory shard) {
-        return policy.floors().of(shard);
+    /** The session's read floor in the shard: the lowest replication position that it may read from. */
+    public ReadFloor floor(ShardHistory shard) {
+        return policy.floors().forShard(shard);
     }
 
     /** Makes the thread's reads of these keys follow this write to the primary, until the write has ended. */
@@ -261,7 +270,7 @@ public final class Call {
             pending.add(caller, pendingBuckets);
             counted = pending;
             if (state == ENDED) {
-                uncount();
+                removePendingWrite();
             }
         }
     }
@@ -271,7 +280,7 @@ public final class Call {
         return caller instanceof FastThreadLocalThread || caller instanceof NonBlocking;
     }
 
-    private void uncount() {
+    private void removePendingWrite() {
         PendingWrites pending = (PendingWrites) COUNTED.getAndSet(this, null);
         if (pending != null) {
             pending.remove(caller, pendingBuckets);
@@ -279,7 +288,7 @@ public final class Call {
     }
 
     public boolean followsPendingWrite() {
-        return !coalesced && policy.floors().pendingWrites.overlap(caller, buckets);
+        return !coalesced && policy.floors().pendingWrites.hasWriteTo(caller, buckets);
     }
 
     /** Notes that the server flags the command {@code readonly}, which was not known when the call was made. */
@@ -301,66 +310,69 @@ public final class Call {
         return isWrite() && (replyError == null || (isScript() && !isRejection(replyError)));
     }
 
-    /** Whether a conditional write has found its key taken. A repair must not delete that key. */
-    public boolean foundKeyTaken(BooleanSupplier replyIsNilOrZero) {
-        return !maybeApplied && ConditionalWrites.foundKeyTaken(command.getType(), request, replyIsNilOrZero);
+    /** Whether a conditional write, such as SETNX, left an existing key unchanged. Repair of lost writes must not delete that key. */
+    public boolean wasSkippedAsKeyExists(BooleanSupplier replyIsNilOrZero) {
+        return !maybeApplied && ConditionalWrites.wasSkippedAsKeyExists(command.getType(), request, replyIsNilOrZero);
     }
 
     private static boolean isRejection(String error) {
         // The server appends the script's name to an error that a running script has raised.
-        return Redirect.isOfNoPrimary(error)
+        return Redirect.isNotPrimaryError(error)
                 || (SCRIPT_REJECTED.matcher(error).lookingAt() && !error.contains(" script: "));
     }
 
     /** Whether the caller gets the reply only once replicas hold the write. */
     public boolean isDurable() {
-        return policy.confirmation().replicas() > 0 && !traits.isRead() && !traits.isDelivery();
+        return policy.durability().replicas() > 0 && !traits.isRead() && !traits.isStreamDelivery();
     }
 
-    /** Fails a durable write, for an endpoint that shows no history; false for any other call. */
-    public boolean failsIfDurable() {
+    /** Fails the call if it is a durable write, and returns whether it is one. For endpoints that report no replication offsets. */
+    public boolean failIfDurable() {
         if (!isDurable() || !isWrite()) {
             return false;
         }
         if (maybeApplied) {
             refuse("the endpoint shows no replication offsets any more");
         } else {
-            fail(notDurable(name(), policy));
+            fail(durabilityUnsupported(name(), policy));
         }
         return true;
     }
 
-    /** The exception for a durable write to an endpoint that shows no history. */
-    public static RefusedException notDurable(String command, Policy policy) {
-        return new RefusedException(command + " was not sent: it asks for the durability " + policy.confirmation()
+    /** The exception for a durable write to an endpoint that reports no replication offsets. */
+    public static RefusedException durabilityUnsupported(String command, CallPolicy policy) {
+        return new RefusedException(command + " was not sent: it asks for the durability " + policy.durability()
                 + ", but the endpoint shows no replication ID and offset, so Lockstep cannot tell whether a replica has a write."
                 + " Write with Durability.none(), or use an endpoint whose INFO replication has them");
     }
 
     /** Whether replicas can answer none of the session's reads until the position of this call's reply is known. */
     public boolean raisesAllFloors() {
-        return buckets.isAll() && policy.floors().wantsPositions();
+        return buckets.isAll() && policy.floors().tracksPositions();
     }
 
-    /** Whether a promise needs to know soon how far the primary was when it executed the call. */
+    /** Whether the client must soon learn the replication position at which the primary executed the call. */
     public boolean needsPosition() {
-        return policy.floors().wantsPositions()
+        return policy.floors().tracksPositions()
                 || isDurable()
-                || command instanceof Witnessed<?, ?, ?>
+                || command instanceof WitnessCommand<?, ?, ?>
                 || (isWrite() && policy.repair() != RepairPolicy.IGNORE);
     }
 
-    /** The executed write now waits for replicas. On a timeout, {@code failure} makes the exception from a text that says when. */
-    public void confirming(Function<String, RedisException> failure, long now) {
-        unconfirmed = failure;
-        long limit = policy.confirmation().timeoutNanos();
-        if (limit < deadline - now) {
-            deadline = now + limit;
+    /**
+     * Records that the executed write now waits for replicas. On a timeout, {@code failure} builds the exception from a phrase such as
+     * "within its timeout".
+     */
+    public void startConfirmation(Function<String, RedisException> failure, long nowNanos) {
+        notDurableFactory = failure;
+        long limitNanos = policy.durability().timeoutNanos();
+        if (limitNanos < deadlineNanos - nowNanos) {
+            deadlineNanos = nowNanos + limitNanos;
         }
     }
 
     public boolean isConfirming() {
-        return unconfirmed != null;
+        return notDurableFactory != null;
     }
 
     /** Whether the call has ended, or its caller has cancelled it. */
@@ -369,13 +381,13 @@ public final class Call {
     }
 
     /** Marks the call as sent to {@code node}. False if it has ended, and so must not be written. */
-    public boolean send(NodeAddress node) {
+    public boolean markSent(NodeAddress node) {
         sentTo = node;
         return !command.isDone() && STATE.compareAndSet(this, UNSENT, SENT);
     }
 
     /** Marks the call as unsent again, because its node has not executed it or because it may be repeated. */
-    public void takeBack() {
+    public void markUnsent() {
         sentTo = null;
         queuedOn = null;
         STATE.compareAndSet(this, SENT, UNSENT);
@@ -383,64 +395,70 @@ public final class Call {
 
     /** True for exactly one caller, which may then complete the command. */
     public boolean claim() {
-        return ended(state != ENDED && (int) STATE.getAndSet(this, ENDED) != ENDED);
+        return releaseIfEnded(state != ENDED && (int) STATE.getAndSet(this, ENDED) != ENDED);
     }
 
-    private boolean ended(boolean first) {
-        if (first && counted != null) {
-            uncount();
+    private boolean releaseIfEnded(boolean justEnded) {
+        if (justEnded && counted != null) {
+            removePendingWrite();
         }
-        return first;
+        return justEnded;
     }
 
-    public boolean fail(Throwable why) {
-        return claim() && command.completeExceptionally(why);
+    public boolean fail(Throwable cause) {
+        return claim() && command.completeExceptionally(cause);
     }
 
     /** Fails a call that cannot be sent now. An earlier attempt of it may have run all the same. */
-    public void refuse(String why) {
+    public void refuse(String reason) {
         fail(
                 maybeApplied
-                        ? unanswered("before its connection was lost, and could not be repeated: " + why)
-                        : new NotSentException(name() + " was not sent: " + why
+                        ? unansweredException("before its connection was lost, and could not be repeated: " + reason)
+                        : new NotSentException(name() + " was not sent: " + reason
                                 + ". Nothing was executed: it is safe to call it again"));
     }
 
     /** Ends the call because its time is up. */
     void expire() {
-        CallDestination to = destination;
-        long limit = unconfirmed == null
+        CallDestination target = destination;
+        long limitNanos = notDurableFactory == null
                 ? timeoutNanos
-                : Math.min(timeoutNanos, policy.confirmation().timeoutNanos());
-        String when = "within its timeout of " + Durations.text(limit);
-        Carrier link = queuedOn;
+                : Math.min(timeoutNanos, policy.durability().timeoutNanos());
+        String when = "within its timeout of " + Durations.format(limitNanos);
+        QueuingLink link = queuedOn;
         if (state == UNSENT && link != null && !link.isDead()) {
-            giveUp(when + ". " + BLOCKED_LOOP, "the thread that would send it and bring its answer did not get to it");
+            abort(
+                    when + ". " + BLOCKED_LOOP_HINT,
+                    "the thread that would send it and bring its answer did not get to it");
         } else {
-            giveUp(when, to == null ? "its turn did not come" : to.trouble());
+            abort(when, target == null ? "its turn did not come" : target.waitReason());
         }
     }
 
-    /** Fails the call with the exception that fits its state at that very moment: unsent, unanswered or unconfirmed. */
-    public void giveUp(String when, String trouble) {
-        Supplier<String> ownReason = waitReason;
-        for (int now = state; now != ENDED; now = state) {
-            RedisException why = why(now, when, ownReason == null ? trouble : ownReason.get());
-            if (STATE.compareAndSet(this, now, ENDED)) {
-                ended(true);
-                if (now == SENT && !command.isDone()) {
+    /**
+     * Fails the call with the exception for its current state: unsent, unanswered or unconfirmed. Both arguments are phrases for the
+     * message.
+     */
+    public void abort(String when, String waitReason) {
+        Supplier<String> ownReason = this.waitReason;
+        for (int observedState = state; observedState != ENDED; observedState = state) {
+            RedisException failure =
+                    exceptionFor(observedState, when, ownReason == null ? waitReason : ownReason.get());
+            if (STATE.compareAndSet(this, observedState, ENDED)) {
+                releaseIfEnded(true);
+                if (observedState == SENT && !command.isDone()) {
                     runFence();
                 }
-                command.completeExceptionally(why);
+                command.completeExceptionally(failure);
                 return;
             }
         }
     }
 
-    /** As {@link #giveUp}, but leaves a call alone that is in flight. Returns whether it has failed the call. */
-    public boolean giveUpIfUnsent(String when, String trouble) {
-        return ended(STATE.compareAndSet(this, UNSENT, ENDED))
-                && command.completeExceptionally(why(UNSENT, when, trouble));
+    /** As {@link #abort}, but does nothing to a call in flight. Returns whether it has failed the call. */
+    public boolean abortIfUnsent(String when, String waitReason) {
+        return releaseIfEnded(STATE.compareAndSet(this, UNSENT, ENDED))
+                && command.completeExceptionally(exceptionFor(UNSENT, when, waitReason));
     }
 
     /** The fence runs before the caller learns of the failure, so that the caller's next write cannot be overtaken. */
@@ -448,38 +466,40 @@ public final class Call {
         fence = action;
     }
 
-    /** To be called when the reply arrives. Null if the call has been given up, so that its connection is being closed. */
+    /**
+     * Removes and returns the fence action when the reply arrives. Null if the call was aborted, so that its connection is being closed.
+     */
     public synchronized @Nullable Runnable takeFence() {
-        Runnable own = fence;
+        Runnable action = fence;
         fence = null;
-        return own;
+        return action;
     }
 
     public void runFence() {
-        Runnable own = takeFence();
-        if (own != null) {
-            own.run();
+        Runnable action = takeFence();
+        if (action != null) {
+            action.run();
         }
     }
 
-    private RedisException why(int now, String when, String trouble) {
-        Function<String, RedisException> executed = unconfirmed;
-        if (executed != null) {
-            return executed.apply(when);
+    private RedisException exceptionFor(int observedState, String when, String waitReason) {
+        Function<String, RedisException> factory = notDurableFactory;
+        if (factory != null) {
+            return factory.apply(when);
         }
-        return now == SENT || maybeApplied ? unanswered(when) : unsent(when, trouble);
+        return observedState == SENT || maybeApplied ? unansweredException(when) : unsentException(when, waitReason);
     }
 
-    private RedisException unsent(String when, String trouble) {
+    private RedisException unsentException(String when, String waitReason) {
         if (policy.freshness().level() == Freshness.Level.BOUNDED && traits.isRead()) {
-            return new StaleReadException(name() + " was not answered " + when + ": " + trouble
+            return new StaleReadException(name() + " was not answered " + when + ": " + waitReason
                     + ", so the age of the replicas' data is unknown (" + policy.freshness() + ")");
         }
-        return new NoPrimaryException(name() + " was not sent: " + trouble + " " + when
+        return new NoPrimaryException(name() + " was not sent: " + waitReason + " " + when
                 + ". Nothing was executed: it is safe to call it again");
     }
 
-    private RedisException unanswered(String when) {
+    private RedisException unansweredException(String when) {
         NodeAddress node = sentTo;
         String sent = name() + " was sent" + (node == null ? "" : " to " + node) + " and not answered " + when;
         return traits.isRead()
@@ -491,14 +511,17 @@ public final class Call {
      * Whether the call may be sent again after this error of a proxy. A proxy splits a command with several keys, and may have passed on
      * a part. A script may have written, and then returned such an error itself.
      */
-    public boolean mayWaitAfter(String proxyError) {
+    public boolean canRetryAfterProxyError(String proxyError) {
         return traits.isRead()
-                ? !lastTryAtProxy || ErrorReplies.isNotPassedOn(proxyError)
-                : (ErrorReplies.isNotPassedOn(proxyError) && keys().size() == 1 && !isScript());
+                ? !lastTryAtProxy || ErrorReplies.isNotForwarded(proxyError)
+                : (ErrorReplies.isNotForwarded(proxyError) && keys().size() == 1 && !isScript());
     }
 
-    /** The reply's error, as the client must take it. A script may write, and then return an error such as {@code TRYAGAIN later}. */
-    public @Nullable String meaningOf(@Nullable String error) {
+    /**
+     * Prefixes a script's own error if it resembles a redirect, to prevent a retry. A script may write, and then return {@code TRYAGAIN
+     * later}.
+     */
+    public @Nullable String normalizeError(@Nullable String error) {
         return error != null && isScript() && Redirect.isLookalike(error) ? "ERR " + error : error;
     }
 
@@ -509,24 +532,25 @@ public final class Call {
 
     public List<ByteBuffer> keys() {
         List<ByteBuffer> arguments = request.arguments();
-        return KeySpec.of(command.getType()).places(arguments).stream()
+        return KeySpec.of(command.getType()).keyPositions(arguments).stream()
                 .map(arguments::get)
                 .toList();
     }
 
     /** Fails a call that a proxy may have passed on to a server that did not answer. */
     public void failAtProxy(NodeAddress proxy, String error) {
-        String what = name() + " was sent to " + proxy + ", whose server did not answer it (" + error + ")";
+        String description = name() + " was sent to " + proxy + ", whose server did not answer it (" + error + ")";
         fail(
                 traits.isRead()
-                        ? new RedisCommandTimeoutException(what
+                        ? new RedisCommandTimeoutException(description
                                 + ", while other calls are answered. The command is too slow, or that server is down")
-                        : outcomeUnknown(what));
+                        : outcomeUnknown(description));
     }
 
     /** The exception for a write that may have run, after a sentence that says what happened. */
-    public static OutcomeUnknownException outcomeUnknown(String what) {
-        return new OutcomeUnknownException(what + ". It may have been executed: read the key before repeating it");
+    public static OutcomeUnknownException outcomeUnknown(String description) {
+        return new OutcomeUnknownException(
+                description + ". It may have been executed: read the key before repeating it");
     }
 
     public String name() {

@@ -1,10 +1,10 @@
 package dev.lockstep.client.internal.call;
 
-/** Where the calls of a slot go: to the shard that owns the slot, or to a queue while the slot changes its owner. */
+/** The receiver of a hash slot's calls (application commands): the owning shard, or a queue while the slot changes its owner. */
 public interface CallDestination {
 
     void submit(Call call);
 
     /** Why calls wait here, for the message of an exception. */
-    String trouble();
+    String waitReason();
 }

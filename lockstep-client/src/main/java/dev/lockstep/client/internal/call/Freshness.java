@@ -3,7 +3,12 @@ package dev.lockstep.client.internal.call;
 import java.time.Duration;
 import java.util.Locale;
 
-/** How fresh a read must be: the inside of the public class {@code Consistency}. */
+/**
+ * How fresh a read must be: the internal form of the public class {@code Consistency}.
+ *
+ * @param bound the maximum staleness for {@code BOUNDED}; zero otherwise
+ * @param prefersPrimary whether replicas answer only while the primary is unavailable
+ */
 public record Freshness(Level level, Duration bound, boolean prefersPrimary) {
 
     public static final Freshness PRIMARY = new Freshness(Level.PRIMARY, Duration.ZERO);

@@ -11,49 +11,51 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** A command that is sent in parts. Once all parts have ended, it joins their replies or their failures. */
+/**
+ * A command that is split across the slots or shards of a Redis Cluster. Once all parts have completed, it merges their replies or
+ * failures.
+ */
 public final class SplitCommand {
 
-    /** Makes one reply of several. */
-    public interface Joining {
-        void play(List<Part> parts, CommandOutput<?, ?, ?> target);
+    /** Writes the replies of all parts to the caller's output as one reply. */
+    public interface ReplyMerger {
+        void merge(List<CommandPart> parts, CommandOutput<?, ?, ?> target);
 
-        /** Whether {@link #play} handles this error reply of a part. */
-        default boolean accepts(String error) {
+        /** Whether {@link #merge} handles this error reply of a part. */
+        default boolean acceptsError(String error) {
             return false;
         }
     }
 
     private final RedisCommand<?, ?, ?> command;
-    private final Joining joining;
-    private final List<Part> parts = new ArrayList<>();
-    private final AtomicInteger open = new AtomicInteger();
+    private final ReplyMerger merger;
+    private final List<CommandPart> parts = new ArrayList<>();
+    private final AtomicInteger pendingParts = new AtomicInteger();
 
-    public SplitCommand(RedisCommand<?, ?, ?> command, Joining joining) {
+    public SplitCommand(RedisCommand<?, ?, ?> command, ReplyMerger merger) {
         this.command = command;
-        this.joining = joining;
+        this.merger = merger;
     }
 
     /** Adds a part. All parts must be added before the first is sent. */
-    public void add(Part part) {
+    public void add(CommandPart part) {
         parts.add(part);
-        open.incrementAndGet();
+        pendingParts.incrementAndGet();
     }
 
-    public List<Part> parts() {
+    public List<CommandPart> parts() {
         return parts;
     }
 
-    /** One more part has ended. */
-    void ended() {
-        if (open.decrementAndGet() > 0 || command.isDone()) {
+    void onPartCompleted() {
+        if (pendingParts.decrementAndGet() > 0 || command.isDone()) {
             return;
         }
         List<PartlyFailedException.Failure> failures = new ArrayList<>();
-        for (Part part : parts) {
-            Throwable why = failure(part);
-            if (why != null) {
-                failures.add(new PartlyFailedException.Failure(part.about.get(), why));
+        for (CommandPart part : parts) {
+            Throwable cause = failureOf(part);
+            if (cause != null) {
+                failures.add(new PartlyFailedException.Failure(part.description.get(), cause));
             }
         }
         if (failures.isEmpty()) {
@@ -61,21 +63,21 @@ public final class SplitCommand {
         } else if (parts.size() == 1) {
             command.completeExceptionally(failures.get(0).why());
         } else {
-            command.completeExceptionally(together(failures));
+            command.completeExceptionally(combineFailures(failures));
         }
     }
 
-    private @Nullable Throwable failure(Part part) {
-        Throwable why = part.failure();
-        if (why != null) {
-            return why;
+    private @Nullable Throwable failureOf(CommandPart part) {
+        Throwable cause = part.failure();
+        if (cause != null) {
+            return cause;
         }
-        return part.reply().hasError() && !joining.accepts(part.reply().getError())
+        return part.reply().hasError() && !merger.acceptsError(part.reply().getError())
                 ? ExceptionFactory.createExecutionException(part.reply().getError())
                 : null;
     }
 
-    private RuntimeException together(List<PartlyFailedException.Failure> failures) {
+    private RuntimeException combineFailures(List<PartlyFailedException.Failure> failures) {
         String name = command.getType().toString();
         boolean nothingSent = failures.size() == parts.size()
                 && failures.stream().allMatch(failure -> failure.why() instanceof NotSentException);
@@ -89,7 +91,7 @@ public final class SplitCommand {
         @Nullable CommandOutput<?, ?, ?> target = command.getOutput();
         if (target != null) {
             try {
-                joining.play(parts, target);
+                merger.merge(parts, target);
             } catch (Throwable e) {
                 command.completeExceptionally(Recording.unreadable(command.getType(), e));
                 return;

@@ -1,6 +1,4 @@
-/**
- * One command of the application, with its policy and its deadline. Knows nothing of shards or links. Begin at {@code Call}.
- */
+/** Calls: application commands with their policy and deadline. Independent of shards and connections. Start at {@code Call}. */
 @NullMarked
 package dev.lockstep.client.internal.call;
 

@@ -5,7 +5,7 @@ import io.lettuce.core.protocol.ProtocolKeyword;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
-/** The names by which the client's tables know commands. */
+/** Normalizes command names for lookups in the client's command tables. */
 public final class CommandNames {
 
     private CommandNames() {}

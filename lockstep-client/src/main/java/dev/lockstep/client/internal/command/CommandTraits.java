@@ -12,15 +12,16 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the client must know of a command: whether a replica may answer it, whether it has one key, may be repeated, or blocks.
+ * The routing and retry properties of a Redis command: whether a replica may answer it, and whether it has one key, may be repeated, or
+ * blocks.
  *
- * <p>Lettuce's list of read-only commands does not serve here: it is made for static routing, includes commands that change the
- * connection, and differs by version. An unlisted command may touch any key, goes to the primary, and is never repeated. It counts as a
- * write unless the server flags it {@code readonly}. {@link KeySpec} says where the keys are.
+ * <p>Lettuce's list of read-only commands is unsuitable: it is made for static routing, includes commands that change the connection, and
+ * differs by version. An unlisted command may touch any key, goes to the primary, and is never repeated. It counts as a write unless the
+ * server flags it {@code readonly}. {@link KeySpec} says where the keys are.
  *
  * @param access which node may answer the command, and what a repetition would do
  * @param singleKey whether the first argument is the command's only key
- * @param refusal why a shared view refuses the command, and what to use instead; null if the command is allowed
+ * @param refusal why the command is refused on a shared connection, and what to use instead; null if it is allowed
  */
 public record CommandTraits(
         Access access, boolean singleKey, @Nullable String refusal) {
@@ -118,24 +119,24 @@ public record CommandTraits(
         add(Access.MAYBE_BLOCKING_WRITE, false, "XREADGROUP");
         add(Access.ROLE_CHANGE, false, "REPLICAOF SLAVEOF");
         String exclusive = "it needs a connection of its own: use Lockstep.exclusive()";
-        refuse(Access.PREAMBLE, exclusive, "MULTI WATCH SELECT");
-        refuse(Access.WRITE, exclusive, "EXEC DISCARD UNWATCH WAIT WAITAOF");
-        refuse(
+        addRefused(Access.PREAMBLE, exclusive, "MULTI WATCH SELECT");
+        addRefused(Access.WRITE, exclusive, "EXEC DISCARD UNWATCH WAIT WAITAOF");
+        addRefused(
                 Access.WRITE,
                 "messages arrive on a connection of their own: use Lockstep.pubSub()",
                 "SUBSCRIBE PSUBSCRIBE SSUBSCRIBE UNSUBSCRIBE PUNSUBSCRIBE SUNSUBSCRIBE MONITOR");
         String shared =
                 "it would change a connection that all callers share: set user, password and options when connecting";
-        refuse(Access.PREAMBLE, shared, "AUTH HELLO RESET");
-        refuse(Access.WRITE, shared, "READONLY READWRITE QUIT ASKING SYNC PSYNC");
+        addRefused(Access.PREAMBLE, shared, "AUTH HELLO RESET");
+        addRefused(Access.WRITE, shared, "READONLY READWRITE QUIT ASKING SYNC PSYNC");
         // Such as DEL and EVAL.
         KeySpec.listedCommands().forEach(name -> BY_NAME.putIfAbsent(name, WRITE));
         for (CommandType type : CommandType.values()) {
-            BY_TYPE.put(type, named(type.toString()));
+            BY_TYPE.put(type, forName(type.toString()));
         }
     }
 
-    private static final Set<String> CLIENT_COMMANDS_OF_ONE_CONNECTION =
+    private static final Set<String> STATEFUL_CLIENT_SUBCOMMANDS =
             Set.of("REPLY", "TRACKING", "CACHING", "SETNAME", "SETINFO", "NO-EVICT", "NO-TOUCH");
 
     private static void add(Access access, boolean singleKey, String names) {
@@ -145,9 +146,9 @@ public record CommandTraits(
         }
     }
 
-    private static void refuse(Access access, String why, String names) {
+    private static void addRefused(Access access, String reason, String names) {
         for (String name : names.split(" ", -1)) {
-            BY_NAME.put(name, new CommandTraits(access, false, why));
+            BY_NAME.put(name, new CommandTraits(access, false, reason));
         }
     }
 
@@ -158,7 +159,7 @@ public record CommandTraits(
             return type == CommandType.CLIENT ? ofClient(command) : BY_TYPE.getOrDefault(type, UNKNOWN);
         }
         String name = CommandNames.of(keyword);
-        return name.equals("CLIENT") ? ofClient(command) : named(name);
+        return name.equals("CLIENT") ? ofClient(command) : forName(name);
     }
 
     /** The traits of an unlisted command, from its flags in {@code COMMAND INFO}. */
@@ -168,14 +169,14 @@ public record CommandTraits(
         return new CommandTraits(readOnly ? read : write, false, null);
     }
 
-    private static CommandTraits named(String name) {
+    private static CommandTraits forName(String name) {
         return BY_NAME.getOrDefault(name, UNKNOWN);
     }
 
     private static CommandTraits ofClient(RedisCommand<?, ?, ?> command) {
-        List<String> arguments = Request.of(command).texts();
+        List<String> arguments = EncodedRequest.of(command).argumentStrings();
         String subcommand = arguments.isEmpty() ? "" : arguments.get(0).toUpperCase(Locale.ROOT);
-        return CLIENT_COMMANDS_OF_ONE_CONNECTION.contains(subcommand)
+        return STATEFUL_CLIENT_SUBCOMMANDS.contains(subcommand)
                 ? new CommandTraits(
                         Access.WRITE,
                         false,
@@ -184,7 +185,7 @@ public record CommandTraits(
                 : WRITE;
     }
 
-    /** Whether the command is a read for the primary that a replica can answer too. Not so a scan, whose cursor fits one process. */
+    /** Whether a replica can answer this read while the primary is down. False for scans, whose cursor is valid on one process only. */
     public boolean hasReplicaFallback(ProtocolKeyword type) {
         if (access != Access.PRIMARY_READ) {
             return access == Access.MAYBE_BLOCKING_READ;
@@ -209,7 +210,7 @@ public record CommandTraits(
                 || access == Access.MAYBE_BLOCKING_READ;
     }
 
-    /** Whether the command may change data, which replicas confirm and a failover can lose. What a view refuses changes none. */
+    /** Whether the command may change data, which replicas confirm and a failover can lose. Refused commands change none. */
     public boolean isWrite() {
         return !isRead()
                 && refusal == null
@@ -219,7 +220,7 @@ public record CommandTraits(
     }
 
     /** These traits for a use of the command with only one key. */
-    public CommandTraits ofOneKey() {
+    public CommandTraits withSingleKey() {
         return singleKey ? this : new CommandTraits(access, true, refusal);
     }
 
@@ -227,14 +228,14 @@ public record CommandTraits(
      * Whether the command only records which consumer got which entries (XREADGROUP). If a failover loses that record, the server
      * delivers the entries again. A reply that was withheld until replicas confirm it could be lost to its consumer.
      */
-    public boolean isDelivery() {
+    public boolean isStreamDelivery() {
         return access == Access.MAYBE_BLOCKING_WRITE;
     }
 
     /** Whether executing {@code request} twice leaves the same state and gives the same reply as executing it once. */
-    public boolean isRepeatable(Request request) {
+    public boolean isRepeatable(EncodedRequest request) {
         if (access == Access.SET) {
-            List<String> arguments = request.texts();
+            List<String> arguments = request.argumentStrings();
             // "SET key value", "SET key value EX|PX|EXAT|PXAT n", "EXPIREAT key time"
             // Other options depend on the state before.
             return arguments.size() == 2
@@ -246,11 +247,11 @@ public record CommandTraits(
     }
 
     /** Whether the command may wait in the server. */
-    public boolean blocks(Request request) {
+    public boolean blocks(EncodedRequest request) {
         return switch (access) {
             case BLOCKING, BLOCKING_READ -> true;
             case MAYBE_BLOCKING_READ, MAYBE_BLOCKING_WRITE ->
-                request.texts().stream()
+                request.argumentStrings().stream()
                         .takeWhile(argument -> !argument.equalsIgnoreCase("STREAMS"))
                         .anyMatch(argument -> argument.equalsIgnoreCase("BLOCK"));
             default -> false;

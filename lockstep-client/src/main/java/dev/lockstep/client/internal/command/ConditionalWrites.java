@@ -9,18 +9,19 @@ public final class ConditionalWrites {
     private ConditionalWrites() {}
 
     /** Whether the command only reads with these arguments. */
-    public static boolean onlyReads(ProtocolKeyword type, Request request) {
+    public static boolean isReadOnly(ProtocolKeyword type, EncodedRequest request) {
         return switch (CommandNames.of(type)) {
             case "GETEX" -> request.arguments().size() == 1;
             case "BITFIELD" -> !hasOption(request, 1, "SET") && !hasOption(request, 1, "INCRBY");
             case "SORT", "GEORADIUS", "GEORADIUSBYMEMBER" ->
-                KeySpec.STORE.places(request.arguments()).isEmpty();
+                KeySpec.STORE.keyPositions(request.arguments()).isEmpty();
             default -> false;
         };
     }
 
     /** Whether the reply means that an existing key was left alone, such as another client's lock. */
-    public static boolean foundKeyTaken(ProtocolKeyword type, Request request, BooleanSupplier replyIsNilOrZero) {
+    public static boolean wasSkippedAsKeyExists(
+            ProtocolKeyword type, EncodedRequest request, BooleanSupplier replyIsNilOrZero) {
         return switch (CommandNames.of(type)) {
             case "SETNX", "MSETNX", "HSETNX", "RENAMENX" -> replyIsNilOrZero.getAsBoolean();
             case "MSETEX" -> replyIsNilOrZero.getAsBoolean() && hasMsetexOption(request, "NX");
@@ -30,20 +31,20 @@ public final class ConditionalWrites {
         };
     }
 
-    /** Whether the command writes all its keys or none, by a condition that its parts could not check on their own. */
-    public static boolean isConditionalOnAllKeys(ProtocolKeyword type, Request request) {
+    /** Whether the command writes all its keys or none depending on a condition, so that it cannot be split by slot. */
+    public static boolean isConditionalOnAllKeys(ProtocolKeyword type, EncodedRequest request) {
         return CommandNames.of(type).equals("MSETEX")
                 && (hasMsetexOption(request, "NX") || hasMsetexOption(request, "XX"));
     }
 
-    private static boolean hasMsetexOption(Request request, String option) {
+    private static boolean hasMsetexOption(EncodedRequest request, String option) {
         return hasOption(
                 request,
-                1 + 2 * KeySpec.COUNTED_PAIRS.places(request.arguments()).size(),
+                1 + 2 * KeySpec.COUNTED_PAIRS.keyPositions(request.arguments()).size(),
                 option);
     }
 
-    private static boolean hasOption(Request request, int firstIndex, String option) {
-        return request.texts().stream().skip(firstIndex).anyMatch(option::equalsIgnoreCase);
+    private static boolean hasOption(EncodedRequest request, int firstIndex, String option) {
+        return request.argumentStrings().stream().skip(firstIndex).anyMatch(option::equalsIgnoreCase);
     }
 }

@@ -5,7 +5,7 @@ import io.lettuce.core.protocol.RedisCommand;
 /** Which keys a command may read or change. */
 public enum KeyScope {
     NONE,
-    /** Only those of its {@link KeySpec}. */
+    /** Only the keys among its arguments. */
     DECLARED,
     ANY;
 

@@ -92,7 +92,7 @@ public enum KeySpec {
     }
 
     /** Where the keys are that a write may change. That excludes its source keys, and the channel of SPUBLISH. */
-    public static KeySpec written(ProtocolKeyword keyword) {
+    public static KeySpec ofWrittenKeys(ProtocolKeyword keyword) {
         return switch (CommandNames.of(keyword)) {
             case "SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE", "ZINTERSTORE", "ZUNIONSTORE", "ZDIFFSTORE" -> FIRST;
             case "ZRANGESTORE", "GEOSEARCHSTORE", "PFMERGE" -> FIRST;
@@ -104,7 +104,7 @@ public enum KeySpec {
     }
 
     /** The indexes of the keys in {@code arguments}, in order. */
-    public List<Integer> places(List<ByteBuffer> arguments) {
+    public List<Integer> keyPositions(List<ByteBuffer> arguments) {
         int count = arguments.size();
         return switch (this) {
             case NONE -> List.of();
@@ -120,13 +120,13 @@ public enum KeySpec {
             case COUNTED_PAIRS -> countedPairs(arguments);
             case COUNTED_SECOND -> counted(arguments, 1);
             case DESTINATION_AND_COUNTED -> {
-                List<Integer> places = new ArrayList<>(range(0, Math.min(1, count), 1));
-                places.addAll(counted(arguments, 1));
-                yield places;
+                List<Integer> positions = new ArrayList<>(range(0, Math.min(1, count), 1));
+                positions.addAll(counted(arguments, 1));
+                yield positions;
             }
-            case STREAMS -> streams(arguments);
-            case FIRST_AND_STORE -> stored(arguments);
-            case STORE -> stored(arguments).stream().skip(1).toList();
+            case STREAMS -> streamKeys(arguments);
+            case FIRST_AND_STORE -> firstAndStoreKeys(arguments);
+            case STORE -> firstAndStoreKeys(arguments).stream().skip(1).toList();
         };
     }
 
@@ -142,39 +142,40 @@ public enum KeySpec {
     /**
      * The arguments of the same command for only some of its keys. What follows the keys, such as a path or an expiry, is kept.
      *
-     * @param keys indexes into {@code places}
+     * @param positions the result of {@link #keyPositions}
+     * @param keyIndexes indexes into {@code positions}
      */
-    public List<ByteBuffer> select(List<ByteBuffer> arguments, List<Integer> places, List<Integer> keys) {
+    public List<ByteBuffer> select(List<ByteBuffer> arguments, List<Integer> positions, List<Integer> keyIndexes) {
         List<ByteBuffer> selected = new ArrayList<>();
         if (this == COUNTED_PAIRS) {
-            selected.add(StandardCharsets.US_ASCII.encode(String.valueOf(keys.size())));
+            selected.add(StandardCharsets.US_ASCII.encode(String.valueOf(keyIndexes.size())));
         }
-        for (int key : keys) {
-            selected.addAll(arguments.subList(places.get(key), places.get(key) + argumentsPerKey()));
+        for (int key : keyIndexes) {
+            selected.addAll(arguments.subList(positions.get(key), positions.get(key) + argumentsPerKey()));
         }
-        selected.addAll(arguments.subList(places.get(places.size() - 1) + argumentsPerKey(), arguments.size()));
+        selected.addAll(arguments.subList(positions.get(positions.size() - 1) + argumentsPerKey(), arguments.size()));
         return selected;
     }
 
     private static List<Integer> range(int from, int to, int step) {
-        List<Integer> places = new ArrayList<>();
+        List<Integer> positions = new ArrayList<>();
         for (int i = from; i < to; i += step) {
-            places.add(i);
+            positions.add(i);
         }
-        return places;
+        return positions;
     }
 
-    private static List<Integer> counted(List<ByteBuffer> arguments, int at) {
-        int count = at < arguments.size() ? number(text(arguments.get(at))) : 0;
-        return range(at + 1, Math.min(arguments.size(), at + 1 + count), 1);
+    private static List<Integer> counted(List<ByteBuffer> arguments, int numKeysIndex) {
+        int count = numKeysIndex < arguments.size() ? parseCount(text(arguments.get(numKeysIndex))) : 0;
+        return range(numKeysIndex + 1, Math.min(arguments.size(), numKeysIndex + 1 + count), 1);
     }
 
     private static List<Integer> countedPairs(List<ByteBuffer> arguments) {
-        int count = arguments.isEmpty() ? 0 : number(text(arguments.get(0)));
+        int count = arguments.isEmpty() ? 0 : parseCount(text(arguments.get(0)));
         return range(1, Math.min(arguments.size(), 1 + 2 * count), 2);
     }
 
-    private static int number(String text) {
+    private static int parseCount(String text) {
         try {
             return Integer.parseInt(text);
         } catch (NumberFormatException e) {
@@ -182,7 +183,7 @@ public enum KeySpec {
         }
     }
 
-    private static List<Integer> streams(List<ByteBuffer> arguments) {
+    private static List<Integer> streamKeys(List<ByteBuffer> arguments) {
         for (int i = 0; i < arguments.size(); i++) {
             if (text(arguments.get(i)).equalsIgnoreCase("STREAMS")) {
                 return range(i + 1, i + 1 + (arguments.size() - i - 1) / 2, 1);
@@ -191,15 +192,15 @@ public enum KeySpec {
         return List.of();
     }
 
-    private static List<Integer> stored(List<ByteBuffer> arguments) {
-        List<Integer> places = new ArrayList<>(range(0, Math.min(1, arguments.size()), 1));
+    private static List<Integer> firstAndStoreKeys(List<ByteBuffer> arguments) {
+        List<Integer> positions = new ArrayList<>(range(0, Math.min(1, arguments.size()), 1));
         for (int i = 1; i + 1 < arguments.size(); i++) {
             String word = text(arguments.get(i));
             if (word.equalsIgnoreCase("STORE") || word.equalsIgnoreCase("STOREDIST")) {
-                places.add(i + 1);
+                positions.add(i + 1);
             }
         }
-        return places;
+        return positions;
     }
 
     private static String text(ByteBuffer argument) {

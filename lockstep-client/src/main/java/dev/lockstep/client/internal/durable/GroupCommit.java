@@ -4,11 +4,11 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.NotDurableException;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.call.Confirmation;
+import dev.lockstep.client.internal.call.DurabilityRequirement;
 import dev.lockstep.client.internal.history.Lineage;
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.history.ShardHistory;
-import dev.lockstep.client.internal.replica.Replicas;
+import dev.lockstep.client.internal.replica.ReplicaRouter;
 import dev.lockstep.client.internal.runtime.Counters;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
@@ -25,40 +25,41 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds a shard's executed writes until enough replicas have them, and asks the replicas for their offsets.
+ * Delays the replies to a shard's durable writes until enough replicas have applied them, and polls the replicas for their offsets.
  *
- * <p>Thread-safe. It completes the callers' futures outside its lock.
+ * <p>Each write carries a mark: a placeholder for its replication position, which the primary's next INFO resolves. The lineage is the
+ * current primary's replication ID with its ancestors; a position outside it was lost in a failover.
+ *
+ * <p>Thread-safe. Completes the callers' futures outside its lock.
  */
 public final class GroupCommit {
-    /* The client sends no WAIT. The primary's replies already get a position from the INFO that follows each flush, and a replica's
-     * INFO shows its history and its offset. So a write is confirmed once enough replicas have reported an offset at or past the
-     * write's, in the history of the primary that executed it or in one that continues it. The writes of a flush form one group with
-     * one position. One report of a replica confirms every group up to its offset. While writes wait, each replica has one INFO in
-     * flight at a time, and gets the next as soon as it has answered. Meanwhile the next group gathers, which makes this a group
-     * commit.
+    /* The client sends no WAIT. A write is confirmed once enough replicas report an offset at or past the write's, under the replication ID
+     * of the primary that executed it or of a successor. The writes of one flush form a group with one position, and one INFO of a replica
+     * confirms every group up to its offset. While writes wait, each replica has one INFO in flight at a time, and the next group
+     * accumulates meanwhile.
      *
-     * This avoids the faults of WAIT. WAIT counts every receiver of the replication stream, whereas this class counts known replicas.
-     * WAIT means nothing on a connection that has not written, inside MULTI or a script, or after a BLPOP that had to wait, whereas a
-     * position covers all that was executed before it was reported. And no command has to queue behind a WAIT.
+     * This avoids the flaws of WAIT. WAIT counts every receiver of the replication stream, whereas this class counts known replicas. WAIT
+     * means nothing on a connection that has not written, inside MULTI or a script, or after a BLPOP that had to block, whereas a position
+     * covers everything executed before it was reported. And no command has to queue behind a WAIT.
      *
-     * A promoted replica has a history of its own, so its reports confirm nothing that its former primary still executes. A primary
-     * that was replaced and does not know it yet therefore gets no write confirmed by all replicas. When the lineage changes, the
-     * groups whose position it lacks are lost, and their calls fail. */
+     * A promoted replica has a new replication ID, so it confirms nothing that its former primary still executes. A primary that does not
+     * know yet that it was replaced therefore gets no write confirmed by all replicas. When the lineage changes, the groups outside it are
+     * lost, and their calls fail. */
 
     private record Write(Call call, Runnable deliver) {}
 
     /** The writes that share a mark and require the same number of replicas. */
     private static final class Group {
-        final Mark mark;
-        final int demand;
+        final PositionMark mark;
+        final int requiredReplicas;
         final List<Write> writes = new ArrayList<>();
         /** The mark's position; null until the primary has reported it. */
         @Nullable
         Position position;
 
-        Group(Mark mark, int demand) {
+        Group(PositionMark mark, int requiredReplicas) {
             this.mark = mark;
-            this.demand = demand;
+            this.requiredReplicas = requiredReplicas;
         }
 
         long offset() {
@@ -71,21 +72,21 @@ public final class GroupCommit {
     }
 
     private final ShardHistory shard;
-    private final Supplier<List<Replicas.Copy>> replicas;
+    private final Supplier<List<ReplicaRouter.ReplicaStatus>> replicas;
     private final Counters counters;
 
-    private volatile boolean anybody; // whether any write waits; written under the lock
+    private volatile boolean hasWaitingWrites; // written under the lock
 
     @GuardedBy("this")
-    private final Map<Integer, Group> gathering = new HashMap<>();
+    private final Map<Integer, Group> accumulatingByReplicaCount = new HashMap<>();
 
     @GuardedBy("this")
-    private final Map<Integer, PriorityQueue<Group>> waiting = new TreeMap<>();
+    private final Map<Integer, PriorityQueue<Group>> waitingByReplicaCount = new TreeMap<>();
 
     @GuardedBy("this")
-    private long furthest = -1; // the highest offset that a write waits for, or has waited for
+    private long maxAwaitedOffset = -1; // includes writes that no longer wait
 
-    public GroupCommit(ShardHistory shard, Supplier<List<Replicas.Copy>> replicas, Counters counters) {
+    public GroupCommit(ShardHistory shard, Supplier<List<ReplicaRouter.ReplicaStatus>> replicas, Counters counters) {
         this.shard = shard;
         this.replicas = replicas;
         this.counters = counters;
@@ -97,138 +98,139 @@ public final class GroupCommit {
      * @param mark covers the write; null if the node that executed it is no longer the primary
      * @param deliver gives the primary's reply to the caller
      */
-    public void await(Call call, @Nullable Mark mark, Runnable deliver, long now) {
-        int demand = call.policy.confirmation().replicas();
+    public void awaitConfirmation(Call call, @Nullable PositionMark mark, Runnable deliver, long nowNanos) {
+        int requiredReplicas = call.policy.durability().replicas();
         if (mark == null) {
-            call.fail(lost(call, "by a node that is not the primary any more"));
+            call.fail(lostException(call, "by a node that is not the primary any more"));
             return;
         }
-        Group fresh = null;
+        Group newGroup = null;
         synchronized (this) {
-            Group group = gathering.get(demand);
+            Group group = accumulatingByReplicaCount.get(requiredReplicas);
             if (group == null || group.mark != mark) {
-                group = new Group(mark, demand);
-                gathering.put(demand, group);
-                fresh = group;
+                group = new Group(mark, requiredReplicas);
+                accumulatingByReplicaCount.put(requiredReplicas, group);
+                newGroup = group;
             }
             group.writes.add(new Write(call, deliver));
-            Group its = group;
-            call.confirming(when -> unconfirmed(call, its, when), now);
+            Group joinedGroup = group;
+            call.startConfirmation(when -> timeoutException(call, joinedGroup, when), nowNanos);
         }
-        if (fresh != null) {
-            Group group = fresh;
-            mark.whenSettled(() -> positioned(group));
+        if (newGroup != null) {
+            Group group = newGroup;
+            mark.whenResolved(() -> onPositionResolved(group));
         }
     }
 
-    private void positioned(Group group) {
+    private void onPositionResolved(Group group) {
         Position position = group.mark.position();
         boolean isLost = false;
         synchronized (this) {
-            gathering.remove(group.demand, group);
+            accumulatingByReplicaCount.remove(group.requiredReplicas, group);
             if (position != null) {
                 group.position = position;
                 isLost = isLost(group);
                 if (!isLost) {
-                    waiting.computeIfAbsent(
-                                    group.demand,
-                                    demand -> new PriorityQueue<>(Comparator.comparingLong(Group::offset)))
+                    waitingByReplicaCount
+                            .computeIfAbsent(
+                                    group.requiredReplicas,
+                                    requiredReplicas -> new PriorityQueue<>(Comparator.comparingLong(Group::offset)))
                             .add(group);
-                    furthest = Math.max(furthest, group.offset());
-                    anybody = true;
+                    maxAwaitedOffset = Math.max(maxAwaitedOffset, group.offset());
+                    hasWaitingWrites = true;
                 }
             }
         }
         if (position == null) {
-            group.writes.forEach(write -> write.call().fail(untold(write.call())));
+            group.writes.forEach(write -> write.call().fail(unknownOffsetException(write.call())));
         } else if (isLost) {
-            lose(group);
+            failAsLost(group);
         } else {
-            heard();
+            confirmWrites();
         }
     }
 
     private boolean isLost(Group group) {
         Lineage lineage = shard.lineage();
-        return group.position != null && lineage != null && !lineage.survives(group.position);
+        return group.position != null && lineage != null && !lineage.contains(group.position);
     }
 
     /** Checks the waiting writes again, after a replica's offset or the set of replicas has changed. */
-    public void heard() {
-        if (anybody) {
-            heard(replicas.get());
+    public void confirmWrites() {
+        if (hasWaitingWrites) {
+            confirmWrites(replicas.get());
         }
     }
 
-    private void heard(List<Replicas.Copy> copies) {
+    private void confirmWrites(List<ReplicaRouter.ReplicaStatus> statuses) {
         List<Group> confirmed = new ArrayList<>();
-        long wanted;
+        long targetOffset;
         synchronized (this) {
-            boolean left = false;
-            for (PriorityQueue<Group> groups : waiting.values()) {
+            boolean anyWaiting = false;
+            for (PriorityQueue<Group> groups : waitingByReplicaCount.values()) {
                 Group head = groups.peek();
-                long covered = head == null ? -1 : covered(copies, head.demand);
-                while (head != null && head.offset() <= covered) {
+                long confirmedOffset = head == null ? -1 : confirmedOffset(statuses, head.requiredReplicas);
+                while (head != null && head.offset() <= confirmedOffset) {
                     confirmed.add(groups.poll());
                     head = groups.peek();
                 }
-                left |= head != null;
+                anyWaiting |= head != null;
             }
-            anybody = left;
-            wanted = left ? furthest : -1;
+            hasWaitingWrites = anyWaiting;
+            targetOffset = anyWaiting ? maxAwaitedOffset : -1;
         }
         for (Group group : confirmed) {
-            counters.confirmed.add(group.writes.size());
+            counters.writesConfirmed.add(group.writes.size());
             group.writes.forEach(write -> write.deliver().run());
         }
-        for (Replicas.Copy copy : copies) {
-            if (copy.counts() && copy.applied() < wanted) {
-                copy.ask().run();
+        for (ReplicaRouter.ReplicaStatus replica : statuses) {
+            if (replica.promotable() && replica.appliedOffset() < targetOffset) {
+                replica.refresh().run();
             }
         }
     }
 
     /** The highest offset that enough replicas have reached; -1 if there is none. */
-    private static long covered(List<Replicas.Copy> copies, int demand) {
-        long[] applied = copies.stream()
-                .filter(Replicas.Copy::counts)
-                .mapToLong(Replicas.Copy::applied)
+    private static long confirmedOffset(List<ReplicaRouter.ReplicaStatus> statuses, int requiredReplicas) {
+        long[] offsets = statuses.stream()
+                .filter(ReplicaRouter.ReplicaStatus::promotable)
+                .mapToLong(ReplicaRouter.ReplicaStatus::appliedOffset)
                 .sorted()
                 .toArray();
-        int from = demand == Confirmation.ALL ? 0 : applied.length - demand;
-        return applied.length == 0 || from < 0 ? -1 : applied[from];
+        int quorumIndex = requiredReplicas == DurabilityRequirement.ALL ? 0 : offsets.length - requiredReplicas;
+        return offsets.length == 0 || quorumIndex < 0 ? -1 : offsets[quorumIndex];
     }
 
     /** Fails the writes that the shard's new lineage lacks. */
-    public void rebased() {
-        List<Group> gone = new ArrayList<>();
+    public void onLineageChanged() {
+        List<Group> lostGroups = new ArrayList<>();
         synchronized (this) {
-            furthest = -1;
-            for (PriorityQueue<Group> groups : waiting.values()) {
-                for (Iterator<Group> each = groups.iterator(); each.hasNext(); ) {
-                    Group group = each.next();
+            maxAwaitedOffset = -1;
+            for (PriorityQueue<Group> groups : waitingByReplicaCount.values()) {
+                for (Iterator<Group> iterator = groups.iterator(); iterator.hasNext(); ) {
+                    Group group = iterator.next();
                     if (isLost(group)) {
-                        each.remove();
-                        gone.add(group);
+                        iterator.remove();
+                        lostGroups.add(group);
                     } else {
-                        furthest = Math.max(furthest, group.offset());
+                        maxAwaitedOffset = Math.max(maxAwaitedOffset, group.offset());
                     }
                 }
             }
         }
-        gone.forEach(this::lose);
-        heard();
+        lostGroups.forEach(this::failAsLost);
+        confirmWrites();
     }
 
-    private void lose(Group group) {
+    private void failAsLost(Group group) {
         for (Write write : group.writes) {
-            write.call().fail(lost(write.call(), "by a primary that a failover has replaced"));
+            write.call().fail(lostException(write.call(), "by a primary that a failover has replaced"));
         }
     }
 
-    private NotDurableException lost(Call call, String how) {
+    private NotDurableException lostException(Call call, String how) {
         return new NotDurableException(
-                call.name() + " was executed " + how + ", before enough replicas held it (" + call.policy.confirmation()
+                call.name() + " was executed " + how + ", before enough replicas held it (" + call.policy.durability()
                         + "): the present primary of shard " + shard.name()
                         + " may not hold it. Read the key, and write it again if it is gone",
                 List.of(),
@@ -236,7 +238,7 @@ public final class GroupCommit {
                 true);
     }
 
-    private RedisException untold(Call call) {
+    private RedisException unknownOffsetException(Call call) {
         return new OutcomeUnknownException(call.name() + " was executed by the primary of shard " + shard.name()
                 + ", which did not report its replication offset afterwards: it went away, or refuses INFO"
                 + " (grant the user +info). So Lockstep does not know whether replicas hold the write:"
@@ -244,24 +246,29 @@ public final class GroupCommit {
     }
 
     /** The exception for a write that has timed out. It says which replicas hold the write. */
-    private RedisException unconfirmed(Call call, Group group, String when) {
+    private RedisException timeoutException(Call call, Group group, String when) {
         Position position = group.position;
         List<NodeAddress> holders = new ArrayList<>();
         List<NotDurableException.Lacking> lacking = new ArrayList<>();
-        List<String> others = new ArrayList<>();
-        for (Replicas.Copy copy : replicas.get()) {
-            if (!copy.counts()) {
-                others.add(copy.address().toString());
-            } else if (position != null && copy.applied() >= position.offset()) {
-                holders.add(copy.address());
+        List<String> unpromotable = new ArrayList<>();
+        for (ReplicaRouter.ReplicaStatus replica : replicas.get()) {
+            if (!replica.promotable()) {
+                unpromotable.add(replica.address().toString());
+            } else if (position != null && replica.appliedOffset() >= position.offset()) {
+                holders.add(replica.address());
             } else {
-                long missing = position == null || copy.applied() < 0 ? -1 : position.offset() - copy.applied();
-                lacking.add(new NotDurableException.Lacking(copy.address(), missing, copy.problem()));
+                long missingBytes = position == null || replica.appliedOffset() < 0
+                        ? -1
+                        : position.offset() - replica.appliedOffset();
+                lacking.add(new NotDurableException.Lacking(replica.address(), missingBytes, replica.problem()));
             }
         }
         StringBuilder text = new StringBuilder(call.name()).append(" was executed by the primary of shard ");
         text.append(shard.name()).append(", and not confirmed by ");
-        text.append(group.demand == Confirmation.ALL ? "all replicas " : group.demand + " replicas ")
+        text.append(
+                        group.requiredReplicas == DurabilityRequirement.ALL
+                                ? "all replicas "
+                                : group.requiredReplicas + " replicas ")
                 .append(when);
         text.append(": ").append(holders.isEmpty() ? "none holds it" : "held by " + joined(holders));
         if (!lacking.isEmpty()) {
@@ -269,8 +276,8 @@ public final class GroupCommit {
         } else if (holders.isEmpty()) {
             text.append(", as there are no replicas that could be promoted");
         }
-        if (!others.isEmpty()) {
-            text.append("; not counted, as they are never promoted: ").append(joined(others));
+        if (!unpromotable.isEmpty()) {
+            text.append("; not counted, as they are never promoted: ").append(joined(unpromotable));
         }
         text.append(
                 ". It may still be lost if the primary dies. Bring the replicas back, or write it again if that is safe");
@@ -282,10 +289,10 @@ public final class GroupCommit {
     }
 
     /** Forgets the groups whose calls have all ended. */
-    public void sweep() {
+    public void removeCompleted() {
         synchronized (this) {
-            waiting.values().forEach(groups -> groups.removeIf(Group::isDone));
+            waitingByReplicaCount.values().forEach(groups -> groups.removeIf(Group::isDone));
         }
-        heard();
+        confirmWrites();
     }
 }

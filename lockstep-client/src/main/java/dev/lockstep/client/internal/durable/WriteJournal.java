@@ -2,10 +2,10 @@ package dev.lockstep.client.internal.durable;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.LostWrites;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.command.KeySpec;
-import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Lineage;
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.Position;
 import java.nio.ByteBuffer;
@@ -17,63 +17,67 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A shard's acknowledged writes that are not yet known to be on every promotable replica, so that a failover may take them back.
- * Limited in size, and thread-safe.
+ * A bounded journal of a shard's acknowledged writes that are not yet known to be on every promotable replica, and that a failover could
+ * therefore lose. Thread-safe.
+ *
+ * <p>A write's mark resolves to its replication position. The write survives a failover if that position is in the new primary's lineage
+ * (its replication ID and ancestors).
  */
 final class WriteJournal {
-    /* The journal keeps only the bytes of each write's keys: a few dozen bytes, and no object. The writes of a batch share a mark, and
-     * so a position. The journal drops a batch once all promotable replicas have reported that position. When the lineage changes, the
-     * graph of histories says whether the new history has each batch. If the old history was cut within a batch, the whole batch
-     * counts as lost. Some of its writes may have survived, but no lost write goes unreported.
+    /* The journal stores only each write's keys: a few dozen bytes, and no object. The writes of a batch share a mark. A batch is removed
+     * once all promotable replicas have reported its position. If a failover cuts through a batch, the whole batch counts as lost: some of
+     * its writes may have survived, but no lost write goes unreported.
      *
-     * Of the dropped batches, the journal remembers only the last position. No failover loses them, since every replica has them. But
-     * they are lost if a server comes back with less data and becomes the primary. */
+     * Of the removed batches, only the last position is kept. No failover loses them, since every replica has them. But they are lost if a
+     * server comes back with less data and becomes the primary. */
 
-    private static final int FIRST_ROOM = 64;
-    private static final int BATCH_OVERHEAD = 96;
-    private static final int KEY_OVERHEAD = 5;
-    private static final byte INVALIDATES = 1;
+    private static final int INITIAL_BATCH_BYTES = 64;
+    private static final int BATCH_OVERHEAD_BYTES = 96;
+    private static final int KEY_HEADER_BYTES = 5;
+    private static final byte INVALIDATE_FLAG = 1;
 
     private static final class Batch {
-        final Mark mark;
-        byte[] data = new byte[FIRST_ROOM];
-        int used;
-        int keys;
+        final PositionMark mark;
+        /** For each key: a flag byte, a four-byte length, and the key. */
+        byte[] data = new byte[INITIAL_BATCH_BYTES];
+
+        int usedBytes;
+        int keyCount;
         boolean invalidates;
 
-        Batch(Mark mark) {
+        Batch(PositionMark mark) {
             this.mark = mark;
         }
 
-        long room() {
-            return (long) BATCH_OVERHEAD + data.length;
+        long sizeBytes() {
+            return (long) BATCH_OVERHEAD_BYTES + data.length;
         }
 
         void add(byte[] bytes, int from, int length, boolean invalidates) {
-            if (used + KEY_OVERHEAD + length > data.length) {
-                data = Arrays.copyOf(data, Math.max(2 * data.length, used + KEY_OVERHEAD + length));
+            if (usedBytes + KEY_HEADER_BYTES + length > data.length) {
+                data = Arrays.copyOf(data, Math.max(2 * data.length, usedBytes + KEY_HEADER_BYTES + length));
             }
-            data[used] = invalidates ? INVALIDATES : 0;
-            ByteBuffer.wrap(data).putInt(used + 1, length);
-            System.arraycopy(bytes, from, data, used + KEY_OVERHEAD, length);
-            used += KEY_OVERHEAD + length;
-            keys++;
+            data[usedBytes] = invalidates ? INVALIDATE_FLAG : 0;
+            ByteBuffer.wrap(data).putInt(usedBytes + 1, length);
+            System.arraycopy(bytes, from, data, usedBytes + KEY_HEADER_BYTES, length);
+            usedBytes += KEY_HEADER_BYTES + length;
+            keyCount++;
             this.invalidates |= invalidates;
         }
 
-        void addLost(boolean certain, List<LostWrites.Write> lost) {
-            for (int at = 0; at < used; ) {
-                int length = ByteBuffer.wrap(data).getInt(at + 1);
-                ByteBuffer key =
-                        ByteBuffer.wrap(Arrays.copyOfRange(data, at + KEY_OVERHEAD, at + KEY_OVERHEAD + length));
-                boolean repaired = length > 0 && (data[at] & INVALIDATES) != 0;
+        void collectLostWrites(boolean certain, List<LostWrites.Write> lost) {
+            for (int offset = 0; offset < usedBytes; ) {
+                int length = ByteBuffer.wrap(data).getInt(offset + 1);
+                ByteBuffer key = ByteBuffer.wrap(
+                        Arrays.copyOfRange(data, offset + KEY_HEADER_BYTES, offset + KEY_HEADER_BYTES + length));
+                boolean repaired = length > 0 && (data[offset] & INVALIDATE_FLAG) != 0;
                 lost.add(new LostWrites.Write(key.asReadOnlyBuffer(), mark.position(), certain, repaired));
-                at += KEY_OVERHEAD + length;
+                offset += KEY_HEADER_BYTES + length;
             }
         }
     }
 
-    private final long mostBytes;
+    private final long maxBytes;
 
     @GuardedBy("this")
     private final ArrayDeque<Batch> batches = new ArrayDeque<>();
@@ -82,121 +86,121 @@ final class WriteJournal {
     private long bytes;
 
     @GuardedBy("this")
-    private long forgotten;
+    private long evictedCount;
 
-    /** Covers the forgotten writes. It may be later than some batches, since replies on several connections come in any order. */
+    /** Covers the evicted writes. It may be later than some batches, since replies on several connections come in any order. */
     @GuardedBy("this")
-    private @Nullable Mark forgottenUpTo;
+    private @Nullable PositionMark evictedUpTo;
 
     @GuardedBy("this")
-    private @Nullable Position letGo; // every replica has held everything up to this position
+    private @Nullable Position confirmedUpTo; // every replica has held everything up to this position
 
-    WriteJournal(long mostBytes) {
-        this.mostBytes = mostBytes;
+    WriteJournal(long maxBytes) {
+        this.maxBytes = maxBytes;
     }
 
-    /** Remembers an acknowledged write. Returns how many keys the journal had to forget to make room. */
-    synchronized long add(Mark mark, Request request, KeySpec spec, boolean invalidates) {
+    /** Records an acknowledged write. Returns how many keys were evicted to make room. */
+    synchronized long add(PositionMark mark, EncodedRequest request, KeySpec spec, boolean invalidates) {
         Batch batch = batches.peekLast();
         if (batch == null || batch.mark != mark) {
             batch = new Batch(mark);
             batches.add(batch);
         } else {
-            bytes -= batch.room();
+            bytes -= batch.sizeBytes();
         }
-        Batch to = batch;
-        request.eachKey(spec, (key, from, length) -> to.add(key, from, length, invalidates));
-        bytes += batch.room();
-        return forgetOldest();
+        Batch target = batch;
+        request.forEachKey(spec, (key, from, length) -> target.add(key, from, length, invalidates));
+        bytes += batch.sizeBytes();
+        return evictOldest();
     }
 
     /** Counts an acknowledged write without its keys. */
-    synchronized void skip(Mark mark) {
-        forgotten++;
-        if (forgottenUpTo == null || mark.isAfter(forgottenUpTo)) {
-            forgottenUpTo = mark;
+    synchronized void addWithoutKeys(PositionMark mark) {
+        evictedCount++;
+        if (evictedUpTo == null || mark.isAfter(evictedUpTo)) {
+            evictedUpTo = mark;
         }
     }
 
-    /** The furthest offset that a replica must reach to empty the journal; the highest number while that is not known. */
-    synchronized long furthest() {
+    /** The offset that replicas must reach to empty the journal; {@code Long.MAX_VALUE} while that is unknown. */
+    synchronized long newestOffset() {
         Position newest = batches.isEmpty() ? null : batches.getLast().mark.position();
         return newest == null ? Long.MAX_VALUE : newest.offset();
     }
 
     @GuardedBy("this")
-    private long forgetOldest() {
-        long gone = 0;
-        while (bytes > mostBytes) {
+    private long evictOldest() {
+        long evicted = 0;
+        while (bytes > maxBytes) {
             Batch oldest = batches.pollFirst();
             if (oldest == null) {
                 break;
             }
-            bytes -= oldest.room();
-            gone += oldest.keys;
-            if (forgottenUpTo == null || oldest.mark.isAfter(forgottenUpTo)) {
-                forgottenUpTo = oldest.mark;
+            bytes -= oldest.sizeBytes();
+            evicted += oldest.keyCount;
+            if (evictedUpTo == null || oldest.mark.isAfter(evictedUpTo)) {
+                evictedUpTo = oldest.mark;
             }
         }
-        forgotten += gone;
-        return gone;
+        evictedCount += evicted;
+        return evicted;
     }
 
     /** Drops the batches up to {@code offset}, which every replica has reached in the lineage. Returns whether any are left. */
-    synchronized boolean confirmed(long offset, Lineage lineage) {
-        if (forgottenUpTo != null && isConfirmed(forgottenUpTo, offset, lineage)) {
-            forgotten = 0;
-            forgottenUpTo = null;
+    synchronized boolean removeConfirmed(long offset, Lineage lineage) {
+        if (evictedUpTo != null && tryConfirm(evictedUpTo, offset, lineage)) {
+            evictedCount = 0;
+            evictedUpTo = null;
         }
-        while (!batches.isEmpty() && isConfirmed(batches.getFirst().mark, offset, lineage)) {
-            bytes -= batches.removeFirst().room();
+        while (!batches.isEmpty() && tryConfirm(batches.getFirst().mark, offset, lineage)) {
+            bytes -= batches.removeFirst().sizeBytes();
         }
         return !batches.isEmpty();
     }
 
-    /** Also notes the mark's position as confirmed, if it is. */
+    /** Returns whether the replicas have reached the mark, and if so advances {@code confirmedUpTo}. */
     @GuardedBy("this")
-    private boolean isConfirmed(Mark mark, long offset, Lineage lineage) {
+    private boolean tryConfirm(PositionMark mark, long offset, Lineage lineage) {
         Position position = mark.position();
-        if (position == null || position.offset() > offset || !lineage.survives(position)) {
+        if (position == null || position.offset() > offset || !lineage.contains(position)) {
             return false;
         }
-        if (letGo == null || position.offset() >= letGo.offset()) {
-            letGo = position;
+        if (confirmedUpTo == null || position.offset() >= confirmedUpTo.offset()) {
+            confirmedUpTo = position;
         }
         return true;
     }
 
     /** Removes and returns the writes that the new lineage lacks; null if nothing is lost. */
-    synchronized @Nullable LostWrites rebased(String shard, Lineage lineage) {
+    synchronized @Nullable LostWrites removeLost(String shard, Lineage lineage) {
         List<LostWrites.Write> lost = new ArrayList<>();
 
-        for (Iterator<Batch> each = batches.iterator(); each.hasNext(); ) {
-            Batch batch = each.next();
+        for (Iterator<Batch> iterator = batches.iterator(); iterator.hasNext(); ) {
+            Batch batch = iterator.next();
             Position position = batch.mark.position();
             HistoryGraph.Fate fate = position == null ? HistoryGraph.Fate.UNKNOWN : lineage.fate(position);
-            if (batch.mark.isSettled() && fate != HistoryGraph.Fate.SURVIVED) {
+            if (batch.mark.isResolved() && fate != HistoryGraph.Fate.SURVIVED) {
 
-                batch.addLost(fate == HistoryGraph.Fate.LOST, lost);
-                bytes -= batch.room();
-                each.remove();
+                batch.collectLostWrites(fate == HistoryGraph.Fate.LOST, lost);
+                bytes -= batch.sizeBytes();
+                iterator.remove();
             }
         }
-        Position end = forgottenUpTo == null ? null : forgottenUpTo.position();
-        long unknown = end != null && lineage.survives(end) ? 0 : forgotten;
-        if (unknown > 0) {
-            forgotten = 0;
-            forgottenUpTo = null;
+        Position evictedPosition = evictedUpTo == null ? null : evictedUpTo.position();
+        long lostEvictedCount = evictedPosition != null && lineage.contains(evictedPosition) ? 0 : evictedCount;
+        if (lostEvictedCount > 0) {
+            evictedCount = 0;
+            evictedUpTo = null;
         }
-        boolean confirmedToo = letGo != null && !lineage.survives(letGo);
-        letGo = confirmedToo ? null : letGo; // so that the loss is reported only once
-        return lost.isEmpty() && unknown == 0 && !confirmedToo
+        boolean confirmedWritesLost = confirmedUpTo != null && !lineage.contains(confirmedUpTo);
+        confirmedUpTo = confirmedWritesLost ? null : confirmedUpTo; // so that the loss is reported only once
+        return lost.isEmpty() && lostEvictedCount == 0 && !confirmedWritesLost
                 ? null
-                : new LostWrites(shard, lineage.history(), lost, unknown, confirmedToo);
+                : new LostWrites(shard, lineage.history(), lost, lostEvictedCount, confirmedWritesLost);
     }
 
     /** Whether it holds a write whose keys have to be deleted if it is lost. */
-    synchronized boolean invalidates() {
+    synchronized boolean hasInvalidatingWrite() {
         return batches.stream().anyMatch(batch -> batch.invalidates);
     }
 

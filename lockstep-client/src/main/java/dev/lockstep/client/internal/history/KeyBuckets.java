@@ -1,13 +1,16 @@
 package dev.lockstep.client.internal.history;
 
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.command.KeyScope;
 import dev.lockstep.client.internal.command.KeySpec;
-import dev.lockstep.client.internal.command.Request;
 import io.lettuce.core.protocol.RedisCommand;
 import java.util.BitSet;
 import java.util.stream.IntStream;
 
-/** The hash buckets of the keys that a command may read or change. They are the same in every shard. Immutable. */
+/**
+ * The hash buckets of the keys that a command may read or change. Sessions track their writes by bucket, so that a write delays only
+ * replica reads of the same bucket. The buckets are the same in every shard. Immutable.
+ */
 public final class KeyBuckets {
 
     /** A power of two. It is also the index that stands for all keys. */
@@ -26,11 +29,11 @@ public final class KeyBuckets {
     }
 
     /** For a command whose first argument is its only key. */
-    public static KeyBuckets ofFirstKey(Request request) {
+    public static KeyBuckets ofFirstKey(EncodedRequest request) {
         return SINGLE[indexOf(request.keyHash())];
     }
 
-    static KeyBuckets of(RedisCommand<?, ?, ?> command, Request request) {
+    static KeyBuckets of(RedisCommand<?, ?, ?> command, EncodedRequest request) {
         return switch (KeyScope.of(command)) {
             case NONE -> NONE;
             case DECLARED -> ofDeclaredKeys(command, request);
@@ -38,11 +41,11 @@ public final class KeyBuckets {
         };
     }
 
-    public static KeyBuckets ofDeclaredKeys(RedisCommand<?, ?, ?> command, Request request) {
+    public static KeyBuckets ofDeclaredKeys(RedisCommand<?, ?, ?> command, EncodedRequest request) {
         BitSet indexes = new BitSet(COUNT);
-        request.eachKey(
+        request.forEachKey(
                 KeySpec.of(command.getType()),
-                (bytes, from, length) -> indexes.set(indexOf(Request.keyHash(bytes, from, length))));
+                (bytes, from, length) -> indexes.set(indexOf(EncodedRequest.keyHash(bytes, from, length))));
         return new KeyBuckets(indexes.stream().toArray());
     }
 

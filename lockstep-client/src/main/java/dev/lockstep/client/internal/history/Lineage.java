@@ -5,10 +5,12 @@ import dev.lockstep.topology.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The history of a shard's primary, with all histories that it descends from. Immutable, except that the graph keeps learning. A new
- * primary or a new history makes a new lineage.
+ * The replication ID ("history") of a shard's primary, together with the IDs that it descends from through promotions. It decides whether a
+ * position (ID and offset) has survived failovers. Each new primary or ID gets a new lineage. Immutable, except that the graph keeps
+ * growing.
  *
- * @param start the first position that the primary reported in this history. It includes all that has survived of earlier ones
+ * @param start the first position that the primary reported under this ID. It includes all that survived of earlier IDs
+ * @param graph the known parent of each replication ID
  */
 public record Lineage(Position start, HistoryGraph graph) {
 
@@ -16,26 +18,26 @@ public record Lineage(Position start, HistoryGraph graph) {
         return start.history();
     }
 
-    /** Whether {@code seen} has survived in this lineage. */
-    public HistoryGraph.Fate fate(Position seen) {
-        return graph.fate(seen, history());
+    /** Whether the position has survived in this lineage, was lost, or is of unknown origin. */
+    public HistoryGraph.Fate fate(Position position) {
+        return graph.fate(position, history());
     }
 
-    /** Whether {@code copy} belongs to this lineage and is at or past {@code required}. */
-    public boolean reaches(Position copy, Position required) {
-        if (copy.history().equals(required.history()) && copy.history().equals(history())) {
-            return copy.offset() >= required.offset();
+    /** Whether {@code actual} belongs to this lineage and is at or past {@code required}. */
+    public boolean reaches(Position actual, Position required) {
+        if (actual.history().equals(required.history()) && actual.history().equals(history())) {
+            return actual.offset() >= required.offset();
         }
         // Offsets keep counting across promotions, so positions in different histories of one lineage are comparable.
-        return survives(copy) && survives(required) && copy.offset() >= required.offset();
+        return contains(actual) && contains(required) && actual.offset() >= required.offset();
     }
 
-    /** Whether a copy at this position may answer a read. If the read requires no position, any position of this lineage will do. */
-    public boolean satisfies(Position copy, @Nullable Position required) {
-        return required == null ? survives(copy) : reaches(copy, required);
+    /** Whether a node at {@code actual} may answer a read. If {@code required} is null, any position of this lineage will do. */
+    public boolean satisfies(Position actual, @Nullable Position required) {
+        return required == null ? contains(actual) : reaches(actual, required);
     }
 
-    public boolean survives(Position seen) {
-        return fate(seen) == HistoryGraph.Fate.SURVIVED;
+    public boolean contains(Position position) {
+        return fate(position) == HistoryGraph.Fate.SURVIVED;
     }
 }

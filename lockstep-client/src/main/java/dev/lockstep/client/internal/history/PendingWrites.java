@@ -4,24 +4,24 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The unanswered writes of one session, by calling thread. A read must not overtake a write of its own thread. Other threads are
- * promised only the writes that have returned. Thread-safe.
+ * Counts the unanswered writes of one session by calling thread and key hash bucket. A read must not overtake a write of its own thread.
+ * Other threads are guaranteed to see only writes that have returned. Thread-safe.
  */
 public final class PendingWrites {
 
-    /** For each thread that has any, their number by bucket. */
+    /** Thread to bucket index to count. The index {@code KeyBuckets.COUNT} stands for all keys. */
     private final Map<Thread, Map<Integer, Integer>> byThread = new ConcurrentHashMap<>();
 
     public void add(Thread thread, KeyBuckets keys) {
-        count(thread, keys, 1);
+        adjustCounts(thread, keys, 1);
     }
 
     public void remove(Thread thread, KeyBuckets keys) {
-        count(thread, keys, -1);
+        adjustCounts(thread, keys, -1);
     }
 
-    private void count(Thread thread, KeyBuckets keys, int delta) {
-        byThread.compute(thread, (same, before) -> {
+    private void adjustCounts(Thread thread, KeyBuckets keys, int delta) {
+        byThread.compute(thread, (key, before) -> {
             Map<Integer, Integer> counts = before == null ? new ConcurrentHashMap<>(2) : before;
             for (int index : keys.indexes) {
                 counts.merge(index, delta, (count, added) -> count + added == 0 ? null : count + added);
@@ -31,7 +31,7 @@ public final class PendingWrites {
     }
 
     /** Whether the thread has an unanswered write that may change one of the keys. */
-    public boolean overlap(Thread thread, KeyBuckets keys) {
+    public boolean hasWriteTo(Thread thread, KeyBuckets keys) {
         Map<Integer, Integer> counts = byThread.get(thread);
         if (counts == null) {
             return false;

@@ -15,8 +15,13 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The past of one shard: its primary's lineage, the least that its replicas must have, and the floors of all sessions that have
- * seen the shard. Thread-safe.
+ * The replication state of one shard as the client knows it. Thread-safe. It holds:
+ *
+ * <ul>
+ *   <li>the lineage: the primary's replication ID ("history") and its ancestors;
+ *   <li>the replica floor: the position that any replica needs to serve consistent reads, as a mark that the primary's next INFO resolves;
+ *   <li>each session's read floor (the lowest position that it may read from), which is checked for rollbacks after a failover.
+ * </ul>
  */
 public final class ShardHistory {
 
@@ -24,28 +29,30 @@ public final class ShardHistory {
 
     private final String name;
     private final HistoryGraph graph;
-    private final Samples samples = new Samples();
-    private final Set<Floor> floors = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+    private final PositionSamples samples = new PositionSamples();
+    private final Set<ReadFloor> sessionFloors =
+            Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
     private volatile @Nullable Lineage lineage;
-    private volatile @Nullable Lineage provisional;
-    private volatile boolean absent;
+    private volatile @Nullable Lineage provisionalLineage;
+    private volatile boolean noReplicationInfo;
 
-    // The primary and its history by the topology, which may be ahead of the lane.
-    private volatile @Nullable NodeAddress named;
-    private volatile @Nullable String namedHistory;
+    // According to the topology, which may be ahead of the client's connection.
+    private volatile @Nullable NodeAddress topologyPrimary;
+    private volatile @Nullable String topologyHistory;
 
     /** The primary whose lineage this is. */
-    private volatile @Nullable NodeAddress followed;
+    private volatile @Nullable NodeAddress connectedPrimary;
 
-    /** A replica below this mark may lack keys of the slot that arrived last. */
-    private final AtomicReference<@Nullable Mark> arrival = new AtomicReference<>();
+    /** A replica below this mark may lack keys of the most recently imported slot. */
+    private final AtomicReference<@Nullable PositionMark> slotImportMark = new AtomicReference<>();
 
     /** A replica below this mark may still have keys that a repair has deleted, or lack what a demoted primary has shown. */
-    private final AtomicReference<@Nullable Mark> required = new AtomicReference<>();
+    private final AtomicReference<@Nullable PositionMark> requiredMark = new AtomicReference<>();
 
-    /** From a new lineage until its lost writes are known, and from then until their keys are deleted. */
-    private volatile boolean seekingLosses;
+    /** True from a lineage change until its lost writes are known. */
+    private volatile boolean detectingLosses;
 
+    /** True until the keys of lost writes have been deleted. */
     private volatile boolean repairing;
 
     public ShardHistory(String name, HistoryGraph graph) {
@@ -57,110 +64,111 @@ public final class ShardHistory {
         return name;
     }
 
-    public Samples samples() {
+    public PositionSamples samples() {
         return samples;
     }
 
-    /** Whether the primary shows no history. No loss can be seen then, and no replica compared with it. */
-    public boolean isAbsent() {
-        return absent;
+    /** Whether the primary reports no replication ID. Losses are then undetectable, and replicas cannot be compared with it. */
+    public boolean lacksReplicationInfo() {
+        return noReplicationInfo;
     }
 
-    /** Takes a primary that shows no history. */
-    public synchronized void followNone() {
-        absent = true;
+    public synchronized void onNoReplicationInfo() {
+        noReplicationInfo = true;
         lineage = null;
         samples.clear();
     }
 
-    /** The former primary has answered reads of the client's own views whose position was never asked for. */
-    public void doubtLastReads() {
-        List.copyOf(floors).stream().filter(floor -> floor.owner.isShared()).forEach(Floor::doubt);
+    /** Flags a possible rollback for the default views, whose last reads on the former primary have no known position. */
+    public void flagSharedRollback() {
+        List.copyOf(sessionFloors).stream()
+                .filter(floor -> floor.owner.isShared())
+                .forEach(ReadFloor::flagRollback);
     }
 
-    /** Null until the lane has reached the first primary, and while the history {@link #isAbsent}. */
+    /** Null until the client has connected to a primary, and while that reports no replication ID. */
     @Nullable
     public Lineage lineage() {
         return lineage;
     }
 
     /**
-     * The lineage, or null while the topology names another primary than the one that the lane follows. The topology's replicas then
-     * belong to that other primary, so a write that they hold may still get lost.
+     * The lineage, or null while the topology's primary differs from the connected one. The topology's replicas then belong to that other
+     * primary, so a write that they hold may still get lost.
      */
     @Nullable
     public Lineage agreedLineage() {
-        NodeAddress primary = named;
-        Lineage known = lineage;
+        NodeAddress primary = topologyPrimary;
+        Lineage current = lineage;
         // One address may stand for both primaries.
-        boolean same = known != null && known.history().equals(namedHistory);
-        return same && primary != null && primary.equals(followed) ? known : null;
+        boolean same = current != null && current.history().equals(topologyHistory);
+        return same && primary != null && primary.equals(connectedPrimary) ? current : null;
     }
 
-    /** The lineage that a replica must belong to. Until the lane has reached the first primary, that may be a replica's own. */
+    /** The lineage that a replica must belong to. Until the client has connected to a primary, that may be a replica's own. */
     @Nullable
     public Lineage lineageForReads() {
-        Lineage known = lineage;
-        return known != null || absent ? known : provisional;
+        Lineage current = lineage;
+        return current != null || noReplicationInfo ? current : provisionalLineage;
     }
 
     /**
      * Lets a client that starts without a primary read from the replicas in this history. The choice is final, so that all positions
      * stay comparable until the first primary shows which of them have survived.
      */
-    public synchronized void followProvisionally(ReplicationInfo replica) {
-        if (provisional == null) {
+    public synchronized void adoptProvisionalLineage(ReplicationInfo replica) {
+        if (provisionalLineage == null) {
             // A replica may understate what it shares with its parent history, so the shared graph must not learn this.
-            HistoryGraph own = new HistoryGraph();
+            HistoryGraph privateGraph = new HistoryGraph();
             String parent = replica.parentHistory();
             if (parent != null) {
-                own.continues(replica.position().history(), parent, replica.parentCut());
+                privateGraph.continues(replica.position().history(), parent, replica.parentCut());
             }
-            provisional = new Lineage(replica.position(), own);
+            provisionalLineage = new Lineage(replica.position(), privateGraph);
         }
     }
 
     /** As {@link Lineage#reaches}; false without a lineage. */
-    boolean reaches(Position copy, Position least) {
-        Lineage known = lineageForReads();
-        return known != null && known.reaches(copy, least);
+    boolean reaches(Position actual, Position minimum) {
+        Lineage current = lineageForReads();
+        return current != null && current.reaches(actual, minimum);
     }
 
-    /** The further of two positions. */
+    /** The higher of two positions, ignoring null. */
     @Nullable
-    public Position further(@Nullable Position one, @Nullable Position other) {
+    public Position max(@Nullable Position one, @Nullable Position other) {
         if (one == null || other == null) {
             return one == null ? other : one;
         }
         return reaches(one, other) ? one : other;
     }
 
-    /** Whether the position has survived. Before the lane has reached a primary, the topology's word counts, or else a replica's. */
+    /** Whether the position has survived. Before the first connection to a primary, the topology decides, or else a replica's lineage. */
     public HistoryGraph.Fate fate(Position seen) {
-        Lineage known = lineage;
-        String history = known != null ? known.history() : namedHistory;
+        Lineage current = lineage;
+        String history = current != null ? current.history() : topologyHistory;
         if (history != null) {
             return graph.fate(seen, history);
         }
-        Lineage ofReplica = provisional;
-        return ofReplica != null && ofReplica.survives(seen) ? HistoryGraph.Fate.SURVIVED : HistoryGraph.Fate.UNKNOWN;
+        Lineage ofReplica = provisionalLineage;
+        return ofReplica != null && ofReplica.contains(seen) ? HistoryGraph.Fate.SURVIVED : HistoryGraph.Fate.UNKNOWN;
     }
 
-    public void topologyNames(@Nullable Node primary) {
-        named = primary == null ? null : primary.address();
+    public void setTopologyPrimary(@Nullable Node primary) {
+        topologyPrimary = primary == null ? null : primary.address();
         Position position = primary == null ? null : primary.position();
         if (position != null) {
-            namedHistory = position.history();
+            topologyHistory = position.history();
         }
     }
 
     /**
-     * Takes the primary's report. If it names a new history, reports a rollback to each session that has lost something.
+     * Processes the primary's INFO. If the replication ID is new, reports a rollback to each session that has lost data.
      *
-     * @param previous the same process's report before this one; null if another process was the primary until now
-     * @param findLosses takes a new lineage, and begins any repair
+     * @param previous the same process's previous INFO; null if another process was the primary until now
+     * @param findLosses receives a new lineage, and starts any repair
      */
-    public void follow(@Nullable ReplicationInfo previous, ReplicationInfo info, Consumer<Lineage> findLosses) {
+    public void onPrimaryInfo(@Nullable ReplicationInfo previous, ReplicationInfo info, Consumer<Lineage> findLosses) {
         Lineage next;
         synchronized (this) {
             String history = info.position().history();
@@ -172,99 +180,99 @@ public final class ShardHistory {
             graph.learn(info);
             samples.clear();
             next = new Lineage(info.position(), graph);
-            seekingLosses = true;
+            detectingLosses = true;
             lineage = next;
-            absent = false;
+            noReplicationInfo = false;
         }
         try {
-            List.copyOf(floors).forEach(Floor::rebase);
+            List.copyOf(sessionFloors).forEach(ReadFloor::rebase);
             findLosses.accept(next);
         } finally {
-            seekingLosses = false;
+            detectingLosses = false;
         }
     }
 
     /** The shard serves one more slot from this mark on. */
-    public void slotArrives(Mark now) {
-        arrival.accumulateAndGet(now, ShardHistory::later);
+    public void onSlotImported(PositionMark currentMark) {
+        slotImportMark.accumulateAndGet(currentMark, ShardHistory::later);
     }
 
-    /** Until the repair ends, only the primary's lane may take reads that have a promise. */
-    public void repairBegins() {
+    /** Until the repair ends, reads with a consistency guarantee must go to the primary. */
+    public void beginRepair() {
         repairing = true;
     }
 
     public boolean isRepairing() {
-        return seekingLosses || repairing;
+        return detectingLosses || repairing;
     }
 
-    public void repairEnds(Mark now) {
-        requireOfReplicas(now);
+    public void endRepair(PositionMark currentMark) {
+        raiseReplicaFloor(currentMark);
         repairing = false;
     }
 
-    public void requireOfReplicas(Mark mark) {
-        required.accumulateAndGet(mark, ShardHistory::later);
+    public void raiseReplicaFloor(PositionMark mark) {
+        requiredMark.accumulateAndGet(mark, ShardHistory::later);
     }
 
     /** Replaces a mark that no replica can reach: the primary has refused its INFO, or has lost its position without a new link. */
-    public void renewDeadMarks(Supplier<Mark> now) {
-        if (isDead(arrival.get())) {
-            slotArrives(now.get());
+    public void replaceUnreachableMarks(Supplier<PositionMark> currentMark) {
+        if (isUnreachable(slotImportMark.get())) {
+            onSlotImported(currentMark.get());
         }
-        if (isDead(required.get())) {
-            requireOfReplicas(now.get());
+        if (isUnreachable(requiredMark.get())) {
+            raiseReplicaFloor(currentMark.get());
         }
     }
 
-    private boolean isDead(@Nullable Mark mark) {
-        if (mark == null || !mark.isSettled()) {
+    private boolean isUnreachable(@Nullable PositionMark mark) {
+        if (mark == null || !mark.isResolved()) {
             return false;
         }
         Position position = mark.position();
         return position == null || fate(position) != HistoryGraph.Fate.SURVIVED;
     }
 
-    /** The mark that a replica must have reached for any read with a promise; null if there is none. */
+    /** The mark that a replica must have reached for any read with a consistency guarantee; null if there is none. */
     @Nullable
-    public Mark arrival() {
-        return later(arrival.get(), required.get());
+    public PositionMark replicaFloor() {
+        return later(slotImportMark.get(), requiredMark.get());
     }
 
-    private static @Nullable Mark later(@Nullable Mark one, @Nullable Mark other) {
+    private static @Nullable PositionMark later(@Nullable PositionMark one, @Nullable PositionMark other) {
         return one == null || (other != null && other.isAfter(one)) ? other : one;
     }
 
     /**
-     * The lane has a new link. Both marks move to it, since the new lineage may lack the old marks.
+     * Moves the replica floor to a new connection, since the new lineage may lack the old marks.
      *
-     * @param afterwards covers everything that this primary has executed until now
-     * @return whether keys that came with the last slot may be lost
+     * @param currentMark covers everything that this primary has executed so far
+     * @return whether keys of the most recently imported slot may be lost
      */
-    public boolean movedTo(NodeAddress primary, Mark afterwards) {
-        followed = primary;
-        boolean lost = isDead(arrival.get());
-        if (arrival.get() != null) {
-            slotArrives(afterwards);
+    public boolean onPrimaryConnected(NodeAddress primary, PositionMark currentMark) {
+        connectedPrimary = primary;
+        boolean lost = isUnreachable(slotImportMark.get());
+        if (slotImportMark.get() != null) {
+            onSlotImported(currentMark);
         }
-        if (required.get() != null) {
-            requireOfReplicas(afterwards);
+        if (requiredMark.get() != null) {
+            raiseReplicaFloor(currentMark);
         }
         return lost;
     }
 
-    Floor watch(Floor floor) {
-        floors.add(floor);
+    ReadFloor register(ReadFloor floor) {
+        sessionFloors.add(floor);
         return floor;
     }
 
-    /** The heir has lost keys that came with a slot. Every session of this shard may have seen those keys here. */
-    public void reportLossAt(ShardHistory heir) {
-        List.copyOf(floors).forEach(floor -> floor.owner.of(heir).lose());
+    /** Reports a rollback because {@code importer} has lost keys of an imported slot. Any session of this shard may have seen them here. */
+    public void reportImportLoss(ShardHistory importer) {
+        List.copyOf(sessionFloors)
+                .forEach(floor -> floor.owner.forShard(importer).reportRollback());
     }
 
-    /** The shard has left the deployment. */
-    public void dissolve() {
-        List.copyOf(floors).forEach(floor -> floor.owner.forget(this));
+    public void onShardRemoved() {
+        List.copyOf(sessionFloors).forEach(floor -> floor.owner.removeShard(this));
     }
 }

@@ -5,73 +5,74 @@ import dev.lockstep.topology.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A time in which a primary sends, on one connection, an invalidation for every change to the keys that were read there. Thread-safe.
+ * A span of time in which a primary delivers, on one {@code CLIENT TRACKING} connection, an invalidation for every change to the keys read
+ * there. Thread-safe.
  *
- * <p>A period ends for good when the connection is lost, when the server's role or history changes, or when the server invalidates all
- * keys. A near cache must not return a value of a period that has ended.
+ * <p>A period ends for good when the connection is lost, when the server's role or replication ID changes, or when the server invalidates
+ * all keys. A near (in-process) cache must not serve a value from a period that has ended.
  */
 public final class TrackingPeriod {
 
     /** What a near cache must know of the period's shard. */
     public interface Shard {
-        /** The lineage in which the primary answers calls now. */
+        /** The current primary's replication ID with its ancestors. */
         @Nullable
         Lineage lineage();
 
         /** Whether the shard owns the slot, and the slot has moved exactly so many times. */
-        boolean owns(int slot, int moves);
+        boolean owns(int slot, int slotMoveCount);
 
-        /** Whether the report includes everything that the session has seen of the shard. If so, the session has seen it now. */
-        boolean isCovered(Floors session, Report report);
+        /** Returns whether the report includes everything that the session has seen of the shard, and if so advances the session to it. */
+        boolean tryAdvanceSession(SessionFloors session, Report report);
     }
 
     /**
-     * The primary's reply to an {@code INFO replication}. All invalidations up to its position came before it on the same connection.
+     * The primary's reply to an {@code INFO replication}. All invalidations up to its position preceded it on the same connection.
      *
-     * @param position null if the endpoint shows no history. A PING has then taken the place of the INFO
-     * @param counts whether each write advances the position; false on a server that has never had a replica
-     * @param askedAt when the client asked: the position includes every write that was acknowledged before
-     * @param number greater than that of every earlier report, on any connection
+     * @param position null if the endpoint reports no replication ID; a PING then replaces the INFO
+     * @param offsetAdvances whether each write advances the offset; false on a server that has never had a replica
+     * @param requestedAtNanos when the request was sent; the position includes every write acknowledged before
+     * @param sequence greater than that of every earlier report, on any connection
      */
     public record Report(
             @Nullable Position position,
-            boolean counts,
+            boolean offsetAdvances,
             @Nullable Lineage lineage,
-            long askedAt,
-            long number) {
+            long requestedAtNanos,
+            long sequence) {
 
-        /** A sign of life of an endpoint that shows no history. */
-        public static Report withoutHistory(long askedAt, long number) {
-            return new Report(null, false, null, askedAt, number);
+        /** The report for a PING reply. */
+        public static Report withoutPosition(long requestedAtNanos, long sequence) {
+            return new Report(null, false, null, requestedAtNanos, sequence);
         }
     }
 
     public final Shard shard;
-    private volatile @Nullable Report latest;
+    private volatile @Nullable Report latestReport;
 
     @GuardedBy("this")
-    private boolean over;
+    private boolean ended;
 
     public TrackingPeriod(Shard shard) {
         this.shard = shard;
     }
 
-    /** Takes a newer report; false if the period has ended. */
+    /** Stores a newer report; false if the period has ended. */
     public synchronized boolean renew(Report report) {
-        if (!over) {
-            latest = report;
+        if (!ended) {
+            latestReport = report;
         }
-        return !over;
+        return !ended;
     }
 
     public synchronized void end() {
-        over = true;
-        latest = null;
+        ended = true;
+        latestReport = null;
     }
 
     /** Null before the first report, and after the period. */
     @Nullable
-    public Report latest() {
-        return latest;
+    public Report latestReport() {
+        return latestReport;
     }
 }

@@ -6,31 +6,33 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * When tokens first named a history that this client does not know. Such a token requires the primary's position of that time. A cookie
- * brings it again with every request, also when there is no primary to ask. Thread-safe.
+ * Remembers when a session token first carried a replication ID ("history") that this client does not know. Thread-safe.
+ *
+ * <p>Such a position cannot be compared with a replica's, so reads require the primary's position as of that time instead. The time is kept
+ * because a cookie presents the same token with every request, even while no primary is reachable.
  */
 public final class UnknownHistories {
 
-    /** Tokens may be forged. */
+    /** Bounds the memory, since tokens may be forged. */
     private static final int MAX_HISTORIES = 64;
 
-    private record Sighting(long offset, long atNanos) {}
+    private record FirstSeen(long offset, long atNanos) {}
 
-    private final Map<String, Sighting> byHistory = new LinkedHashMap<>(16, 0.75f, true);
+    private final Map<String, FirstSeen> byHistory = new LinkedHashMap<>(16, 0.75f, true);
 
-    public synchronized void add(Position ofToken, long now) {
+    public synchronized void add(Position tokenPosition, long nowNanos) {
         byHistory.merge(
-                ofToken.history(),
-                new Sighting(ofToken.offset(), now),
+                tokenPosition.history(),
+                new FirstSeen(tokenPosition.offset(), nowNanos),
                 (first, next) -> first.offset >= next.offset ? first : next);
         if (byHistory.size() > MAX_HISTORIES) {
             byHistory.remove(byHistory.keySet().iterator().next());
         }
     }
 
-    /** A position that the primary reported after a token had named this one, or a later one; null if there is none. */
-    public synchronized @Nullable Position substituteFor(Position ofToken, Samples samples) {
-        Sighting first = byHistory.get(ofToken.history());
-        return first == null || first.offset < ofToken.offset() ? null : samples.covering(first.atNanos);
+    /** A position that the primary reported after the token's position, or a higher one, was first seen; null if there is none. */
+    public synchronized @Nullable Position substituteFor(Position tokenPosition, PositionSamples samples) {
+        FirstSeen first = byHistory.get(tokenPosition.history());
+        return first == null || first.offset < tokenPosition.offset() ? null : samples.positionAsOf(first.atNanos);
     }
 }

@@ -1,5 +1,6 @@
 /**
- * What each session has seen, and what became of it in failovers. Sends nothing. Begin at {@code Floor}.
+ * Tracks the replication positions that each session has seen, and whether they survive failovers. Performs no I/O. Start at
+ * {@code ReadFloor}.
  */
 @NullMarked
 package dev.lockstep.client.internal.history;

@@ -2,8 +2,8 @@ package dev.lockstep.client.internal.link;
 
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.command.CommandNames;
-import dev.lockstep.client.internal.command.OwnCommand;
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.command.InternalCommands;
+import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.lettuce.OwnQuestion;
 import dev.lockstep.client.lettuce.Recording;
 import dev.lockstep.topology.Position;
@@ -27,15 +27,16 @@ import java.util.concurrent.CancellationException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One try to send one command on one connection. Confined to the connection's event loop once it is written.
+ * One transmission of a command on one link (connection): either of an application's call or of an internal command such as INFO. Confined
+ * to the connection's event loop once it is written.
  *
- * <p>Lettuce gets the attempt, and never the application's command. So the client can send a call again, and a late reply to an
- * earlier attempt changes nothing.
+ * <p>Lettuce gets the attempt, and never the application's command. So the client can retry a call, and a late reply to an earlier attempt
+ * changes nothing.
  */
 public final class Attempt implements RedisCommand<Object, Object, Object> {
 
     /** The outputs that take a reply in one step, so that an incomplete reply leaves no trace in them. */
-    private static final Set<Class<?>> ONE_STEP = Set.of(
+    private static final Set<Class<?>> SCALAR_OUTPUTS = Set.of(
             ValueOutput.class,
             StatusOutput.class,
             IntegerOutput.class,
@@ -44,33 +45,37 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
             ByteArrayOutput.class,
             KeyOutput.class);
 
-    /** The application's call; null for one of the client's own commands. */
+    /** The application's call; null for an internal command. */
     public final @Nullable Call call;
 
-    /** Takes the reply to one of the client's own commands; null for an application's call. */
-    final @Nullable Own own;
+    /** Receives the outcome of an internal command; null for an application's call. */
+    final @Nullable Callback callback;
 
     public final NodeLink link;
     private final RedisCommand<?, ?, ?> command;
+    /** Buffers the reply until it is delivered; null if it is decoded directly into the command's output. */
     private final @Nullable Recording recording;
+
     private CommandOutput<Object, Object, Object> output;
 
-    private @Nullable Throwable unreadable;
-    private boolean settled;
+    private @Nullable Throwable decodeFailure;
+    private boolean completed;
     private boolean encoded;
 
     /** Links the attempts in the {@link Outbox}. */
     @Nullable
-    Attempt before;
+    Attempt previous;
 
     /** When the link wrote the attempt, by the scheduler's clock. */
-    public long sentAt;
-    /** The moment on the primary that the reply belongs to. Only the primary's lane and the blocking lane set it. */
+    public long sentAtNanos;
+    /**
+     * Resolves to the primary's replication position after this command. Set only on the shared and blocking connections to the primary.
+     */
     @Nullable
-    public Mark mark;
-    /** An upper bound for the position that the reply shows. Replicas' lanes and the tracked lane set it instead of a mark. */
+    public PositionMark mark;
+    /** An upper bound for the position that the reply reflects. Set instead of a mark on replica and near-cache connections. */
     @Nullable
-    public Position seen;
+    public Position observedPosition;
     /** Runs after the caller's output is filled and before the caller sees it; may be null. */
     @Nullable
     public Runnable beforeDelivery;
@@ -80,44 +85,44 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         call.queuedOn = link;
     }
 
-    /** An attempt of one of the client's own commands. {@code own} learns of its reply or its loss. */
-    public Attempt(RedisCommand<?, ?, ?> command, NodeLink link, Own own) {
-        this(null, own, command, link, command.getOutput());
+    /** Creates an attempt of an internal command. */
+    public Attempt(RedisCommand<?, ?, ?> command, NodeLink link, Callback callback) {
+        this(null, callback, command, link, command.getOutput());
     }
 
     /** An {@code INFO replication}. */
-    public static Attempt info(NodeLink link, Own own) {
-        return new Attempt(OwnCommand.text(CommandType.INFO, "replication"), link, own);
+    public static Attempt info(NodeLink link, Callback callback) {
+        return new Attempt(InternalCommands.text(CommandType.INFO, "replication"), link, callback);
     }
 
-    /** The sender of one of the client's own commands. The link calls one of the two methods, once, on the event loop. */
-    public interface Own {
-        void answered(Attempt attempt);
+    /** Receives the outcome of an internal command. The link calls one of the two methods, once, on the event loop. */
+    public interface Callback {
+        void onReply(Attempt attempt);
 
-        default void lost() {}
+        default void onConnectionLost() {}
     }
 
     /** Ignores the outcome. */
-    public static final Own NOBODY = attempt -> {};
+    public static final Callback IGNORE_REPLY = attempt -> {};
 
     @SuppressWarnings("unchecked") // Lettuce decodes into the output without looking at its type parameters
     private Attempt(
             @Nullable Call call,
-            @Nullable Own own,
+            @Nullable Callback callback,
             RedisCommand<?, ?, ?> command,
             NodeLink link,
             CommandOutput<?, ?, ?> output) {
         this.call = call;
-        this.own = own;
+        this.callback = callback;
         this.command = command;
         this.link = link;
         this.output = (CommandOutput<Object, Object, Object>) output;
-        this.recording = output instanceof Recording taken ? taken : null;
+        this.recording = output instanceof Recording buffer ? buffer : null;
     }
 
     private static CommandOutput<?, ?, ?> outputFor(Call call) {
         @Nullable CommandOutput<?, ?, ?> output = call.command.getOutput();
-        if (output == null || !call.decodesSafely || !ONE_STEP.contains(output.getClass())) {
+        if (output == null || !call.decodesSafely || !SCALAR_OUTPUTS.contains(output.getClass())) {
             return new Recording();
         }
         if (output.hasError()) {
@@ -131,13 +136,13 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         output.setError((String) null);
     }
 
-    /** The reply to an {@link #info}; null if the server has refused it, or shows no history. */
+    /** The parsed reply to {@link #info}; null if the server refused it, or reports no replication ID. */
     @Nullable
     public ReplicationInfo replicationInfo() {
         return standing().info();
     }
 
-    /** The reply to an {@link #info}. */
+    /** The role and replication state in the reply to {@link #info}. */
     public Standing standing() {
         @Nullable Object text = output.get();
         return Standing.of(error() != null || text == null ? null : text.toString());
@@ -146,7 +151,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     /** The server's error line; null if the reply neither is nor contains one. */
     @Nullable
     public String error() {
-        return call == null ? output.getError() : call.meaningOf(output.getError());
+        return call == null ? output.getError() : call.normalizeError(output.getError());
     }
 
     /** As {@link #error}, but null for an error inside an array, which a command that has run may return. */
@@ -173,17 +178,17 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         @Nullable CommandOutput<?, ?, ?> target = command.getOutput();
         if (recording != null && target != null) {
             try {
-                if (target instanceof Recording same) {
-                    same.take(recording);
+                if (target instanceof Recording targetRecording) {
+                    targetRecording.take(recording);
                 } else {
                     recording.replay(target);
                 }
             } catch (Throwable e) {
-                unreadable = e; // throwing it would close the connection that all callers share
+                decodeFailure = e; // throwing it would close the connection that all callers share
             }
         }
-        if (unreadable != null) {
-            command.completeExceptionally(Recording.unreadable(command.getType(), unreadable));
+        if (decodeFailure != null) {
+            command.completeExceptionally(Recording.unreadable(command.getType(), decodeFailure));
             return;
         }
         if (beforeDelivery != null) {
@@ -193,37 +198,37 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     }
 
     /** Whether the reply would be the same if the key, or one of the keys, did not exist. */
-    public boolean isBare() {
+    public boolean mayIndicateMissingKey() {
         if (recording != null) {
             return recording.isBare()
-                    || (isA(CommandType.MGET) && recording.hasGap())
-                    || (isA(CommandType.TYPE) && recording.startsWith("none"))
-                    || (isA(CommandType.BITPOS) && recording.numbers().contains(-1L));
+                    || (hasType(CommandType.MGET) && recording.hasGap())
+                    || (hasType(CommandType.TYPE) && recording.startsWith("none"))
+                    || (hasType(CommandType.BITPOS) && recording.numbers().contains(-1L));
         }
         @Nullable Object value = output.get();
         return output.hasError()
                 || value == null
                 || value.equals(0L)
                 || value.equals(-2L) // the TTL of a missing key
-                || (value.equals(-1L) && isA(CommandType.BITPOS))
+                || (value.equals(-1L) && hasType(CommandType.BITPOS))
                 || value.equals(false)
                 || value.equals("")
                 || (value instanceof byte[] bytes && bytes.length == 0)
-                || (isA(CommandType.TYPE) && value.equals("none"));
+                || (hasType(CommandType.TYPE) && value.equals("none"));
     }
 
-    private boolean isA(CommandType type) {
+    private boolean hasType(CommandType type) {
         return CommandNames.of(command.getType()).equals(type.toString());
     }
 
     /** Detaches the attempt from its call, so that a late reply is discarded. */
     void abandon() {
-        settled = true;
-        output = nowhere();
+        completed = true;
+        output = discardingOutput();
     }
 
     @SuppressWarnings("unchecked")
-    private static CommandOutput<Object, Object, Object> nowhere() {
+    private static CommandOutput<Object, Object, Object> discardingOutput() {
         return (CommandOutput<Object, Object, Object>) (CommandOutput<?, ?, ?>) new Recording();
     }
 
@@ -234,33 +239,33 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
 
     @Override
     public void complete() {
-        if (unreadable != null) {
+        if (decodeFailure != null) {
             return; // the link knows of this reply already
         }
-        boolean first = !settled;
-        settled = true;
-        link.replied(this, first);
+        boolean first = !completed;
+        completed = true;
+        link.onReply(this, first);
     }
 
     @Override
     public boolean completeExceptionally(Throwable cause) {
-        if (settled) {
+        if (completed) {
             return false;
         }
-        if (call != null && recording == null && isOfOutput(cause)) {
+        if (call != null && recording == null && isOutputTypeMismatch(cause)) {
             // If Lettuce records latencies, its wrapper passes on no complete() after this.
-            unreadable = cause;
-            settled = true;
-            link.replied(this, true);
+            decodeFailure = cause;
+            completed = true;
+            link.onReply(this, true);
             return true;
         }
-        settled = true;
-        link.failed(this);
+        completed = true;
+        link.onAttemptFailed(this);
         return true;
     }
 
-    /** Whether a {@link #ONE_STEP} output throws this exception when the reply has another type. */
-    private static boolean isOfOutput(Throwable cause) {
+    /** Whether a {@link #SCALAR_OUTPUTS} output throws this exception when the reply has another type. */
+    private static boolean isOutputTypeMismatch(Throwable cause) {
         return cause instanceof UnsupportedOperationException || cause instanceof NumberFormatException;
     }
 
@@ -287,7 +292,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
 
     @Override
     public ProtocolKeyword getType() {
-        return own == null ? command.getType() : OwnQuestion.OWN;
+        return callback == null ? command.getType() : OwnQuestion.OWN;
     }
 
     @Override
@@ -297,7 +302,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
 
     @Override
     public boolean isDone() {
-        return settled;
+        return completed;
     }
 
     @Override

@@ -3,18 +3,18 @@ package dev.lockstep.client.internal.link;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.command.Redirect;
 
-/** Takes a call from a lane that is done with it. */
+/** The callbacks through which a shard's connections return calls (application commands) for completion or rerouting. */
 public interface CallRouter {
 
-    /** Notes what the session has seen, and gives the reply to the caller once the call's promises hold. */
-    void answer(Attempt attempt, Call call);
+    /** Records the reply's replication position in the session, and delivers the reply once the call's guarantees hold. */
+    void completeCall(Attempt attempt, Call call);
 
-    /** Follows a redirect. The lane has taken the call back. */
-    void redirected(Call call, Redirect redirect);
+    /** Follows a cluster redirect. The call is already marked as unsent. */
+    void onRedirect(Call call, Redirect redirect);
 
     /** Whether the call's slot has left this shard or is leaving it, so that the call should not wait here. */
-    boolean hasLeft(Call call);
+    boolean hasSlotMoved(Call call);
 
     /** Sends the call to the present owner of its slot, a moment later. The caller may hold a lock. */
-    void passOn(Call call);
+    void forwardToSlotOwner(Call call);
 }

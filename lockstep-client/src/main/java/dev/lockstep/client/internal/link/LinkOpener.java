@@ -1,13 +1,13 @@
 package dev.lockstep.client.internal.link;
 
-import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.InfoText;
-import dev.lockstep.topology.internal.Patience;
 import dev.lockstep.topology.internal.PollBudget;
+import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.lettuce.core.RedisLoadingException;
 import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
@@ -23,32 +23,35 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Opens links. It connects, and asks the server who it is before any call goes there. */
+/**
+ * Opens links (connections to one server). A handshake of PING, CLIENT ID and INFO identifies the server before any application command is
+ * sent.
+ */
 public final class LinkOpener {
 
-    /** A connection that no lane uses yet, and what its server said first. */
-    public record Greeted(Connection connection, Landing landing, LinkIdentity.@Nullable Handle handle) {
+    /** A new, unused connection and what its handshake returned. */
+    public record Handshake(
+            Connection connection, ReachedServer reachedServer, LinkIdentity.@Nullable KillFilter killFilter) {
 
-        public LinkIdentity as(String process) {
-            return new LinkIdentity(process, landing.runId(), handle);
+        public LinkIdentity toIdentity(String serverId) {
+            return new LinkIdentity(serverId, reachedServer.runId(), killFilter);
         }
     }
 
     /** Decides whether a new connection has found the right server. */
     @FunctionalInterface
-    public interface Check {
-        /** Returns the {@link LinkIdentity#process} of the connection; null if the connection must not be used. */
+    public interface ServerVerifier {
+        /** Returns the server's ID; null if the connection must not be used. */
         @Nullable
-        String admit(Landing landing);
+        String verify(ReachedServer reachedServer);
     }
 
-    /** The failure of a connection that has found another server than the expected one. */
-    private static final class Elsewhere extends IllegalStateException {
+    private static final class WrongServerException extends IllegalStateException {
         private static final long serialVersionUID = 1L;
 
-        Elsewhere(Landing landing) {
+        WrongServerException(ReachedServer reachedServer) {
             super(
-                    landing.isPrimary()
+                    reachedServer.isPrimary()
                             ? "it leads to another server than the expected one"
                             : "it says that it is a replica");
         }
@@ -64,139 +67,159 @@ public final class LinkOpener {
         this.settings = new SettingsCheck(environment.events());
     }
 
-    public CompletionStage<NodeLink> open(NodeAddress address, Check check, NodeLink.Traffic traffic) {
-        return connect(address).thenApply(greeted -> link(greeted, admitted(greeted, check), traffic));
+    public CompletionStage<NodeLink> open(NodeAddress address, ServerVerifier verifier, NodeLink.Handler handler) {
+        return connect(address)
+                .thenApply(handshake -> startLink(handshake, verifyOrThrow(handshake, verifier), handler));
     }
 
-    private String admitted(Greeted greeted, Check check) {
-        String process = check.admit(greeted.landing());
-        if (process == null) {
-            leave(greeted);
-            throw new Elsewhere(greeted.landing());
+    private String verifyOrThrow(Handshake handshake, ServerVerifier verifier) {
+        String serverId = verifier.verify(handshake.reachedServer());
+        if (serverId == null) {
+            closeLater(handshake);
+            throw new WrongServerException(handshake.reachedServer());
         }
-        return process;
+        return serverId;
     }
 
-    /** Closes a connection that has found the wrong server; see {@link PollBudget#MISS_STAYS}. */
-    public void leave(Greeted missed) {
-        environment.scheduler().later(PollBudget.MISS_STAYS, missed.connection()::drop);
+    /** Closes, after a delay, a connection that has reached the wrong server; see {@link PollBudget#MISMATCH_LINGER_NANOS}. */
+    public void closeLater(Handshake handshake) {
+        environment.scheduler().schedule(PollBudget.MISMATCH_LINGER_NANOS, handshake.connection()::drop);
     }
 
     /** A link on which a node of a Redis Cluster answers reads although it is a replica. */
-    public CompletionStage<NodeLink> openForReads(NodeAddress address, Check check, NodeLink.Traffic traffic) {
-        if (environment.topology().slots() == 0) {
-            return open(address, check, traffic);
+    public CompletionStage<NodeLink> openForReads(
+            NodeAddress address, ServerVerifier verifier, NodeLink.Handler handler) {
+        if (environment.topology().slotCount() == 0) {
+            return open(address, verifier, handler);
         }
         return connect(address)
-                .thenCompose(greeted -> prepare(greeted, check, traffic, OwnCommand.text(CommandType.READONLY)));
+                .thenCompose(handshake ->
+                        initialize(handshake, verifier, handler, InternalCommands.text(CommandType.READONLY)));
     }
 
     /**
      * A link on which the server sends invalidations.
      *
-     * @param changes see {@link Connection#onInvalidation}
+     * @param onInvalidation see {@link Connection#onInvalidation}
      */
     public CompletionStage<NodeLink> openTracked(
-            NodeAddress address, Check check, NodeLink.Traffic traffic, Consumer<@Nullable List<ByteBuffer>> changes) {
-        return connect(address).thenCompose(greeted -> {
-            greeted.connection().onInvalidation(changes);
-            return prepare(greeted, check, traffic, OwnCommand.text(CommandType.CLIENT, "TRACKING", "ON"));
+            NodeAddress address,
+            ServerVerifier verifier,
+            NodeLink.Handler handler,
+            Consumer<@Nullable List<ByteBuffer>> onInvalidation) {
+        return connect(address).thenCompose(handshake -> {
+            handshake.connection().onInvalidation(onInvalidation);
+            return initialize(
+                    handshake, verifier, handler, InternalCommands.text(CommandType.CLIENT, "TRACKING", "ON"));
         });
     }
 
-    /** See {@link SettingsCheck}. */
+    /** Warns of server settings that make replication offsets unreliable. */
     public void checkSettings(NodeLink link) {
-        if (link.greeting != null) {
-            settings.ask(link);
+        if (link.initialReplicationInfo != null) {
+            settings.checkOnce(link);
         }
     }
 
-    private CompletionStage<NodeLink> prepare(
-            Greeted greeted, Check check, NodeLink.Traffic traffic, Command<byte[], byte[], String> command) {
-        String process = admitted(greeted, check);
-        Connection connection = greeted.connection();
-        return inTime(connection, ask(connection, command)).thenApply(done -> link(greeted, process, traffic));
+    private CompletionStage<NodeLink> initialize(
+            Handshake handshake,
+            ServerVerifier verifier,
+            NodeLink.Handler handler,
+            Command<byte[], byte[], String> command) {
+        String serverId = verifyOrThrow(handshake, verifier);
+        Connection connection = handshake.connection();
+        return withConnectTimeout(connection, send(connection, command))
+                .thenApply(done -> startLink(handshake, serverId, handler));
     }
 
-    private NodeLink link(Greeted greeted, String process, NodeLink.Traffic traffic) {
-        long socketTimeout = environment.deployment().socketTimeout().toNanos();
-        NodeLink link = new NodeLink(greeted, process, traffic, socketTimeout, environment.scheduler());
+    private NodeLink startLink(Handshake handshake, String serverId, NodeLink.Handler handler) {
+        long socketTimeoutNanos = environment.deployment().socketTimeout().toNanos();
+        NodeLink link = new NodeLink(handshake, serverId, handler, socketTimeoutNanos, environment.scheduler());
         link.start();
         return link;
     }
 
-    public CompletionStage<Greeted> connect(NodeAddress address) {
-        return environment.network().apply(address).thenCompose(connection -> greet(address, connection));
+    public CompletionStage<Handshake> connect(NodeAddress address) {
+        return environment.connector().apply(address).thenCompose(connection -> performHandshake(address, connection));
     }
 
-    private CompletionStage<Greeted> greet(NodeAddress address, Connection connection) {
-        var loaded = ask(connection, OwnCommand.text(CommandType.PING)); // fails while the server loads its data
-        if (!environment.topology().isGreeted()) {
-            return inTime(
+    private CompletionStage<Handshake> performHandshake(NodeAddress address, Connection connection) {
+        var loaded = send(connection, InternalCommands.text(CommandType.PING)); // fails while the server loads its data
+        // Some proxies close the connection at an unknown command, so they get only the PING.
+        if (!environment.topology().supportsHandshake()) {
+            return withConnectTimeout(
                     connection,
-                    loaded.thenApply(pong -> new Greeted(connection, Landing.of(address, null, null), null)));
+                    loaded.thenApply(pong -> new Handshake(connection, ReachedServer.of(address, null, null), null)));
         }
-        return inTime(
+        return withConnectTimeout(
                 connection,
                 identify(address, connection, loaded)
                         .exceptionallyCompose(failure -> isForbidden(loaded)
-                                ? identify(address, connection, loadedWithoutPing(connection))
+                                ? identify(address, connection, checkLoadedViaInfo(connection))
                                 : CompletableFuture.failedFuture(failure)));
     }
 
     private static boolean isForbidden(CompletableFuture<?> reply) {
-        return reply.handle((answer, failure) -> ErrorReplies.isForbidden(ErrorReplies.of(failure)))
+        return reply.handle((answer, failure) -> ErrorReplies.isUnsupportedOrDenied(ErrorReplies.of(failure)))
                 .getNow(false);
     }
 
-    private static CompletableFuture<?> loadedWithoutPing(Connection connection) {
-        return ask(connection, OwnCommand.text(CommandType.INFO, "persistence")).thenAccept(info -> {
-            if (new InfoText(info).number("loading", 0) != 0) {
-                throw new RedisLoadingException("LOADING the server is loading its data");
-            }
-        });
+    private static CompletableFuture<?> checkLoadedViaInfo(Connection connection) {
+        return send(connection, InternalCommands.text(CommandType.INFO, "persistence"))
+                .thenAccept(info -> {
+                    if (new InfoText(info).number("loading", 0) != 0) {
+                        throw new RedisLoadingException("LOADING the server is loading its data");
+                    }
+                });
     }
 
-    /** @param loaded asked first, since what a server says of its history counts only once it has loaded its data */
-    private static CompletableFuture<Greeted> identify(
+    /** @param loaded the loading check, sent first, since a server's replication state is valid only once it has loaded its data */
+    private static CompletableFuture<Handshake> identify(
             NodeAddress address, Connection connection, CompletableFuture<?> loaded) {
-        var id = ErrorReplies.ifOffered(ask(connection, OwnCommand.number(CommandType.CLIENT, "ID")));
-        var server = ErrorReplies.ifOffered(ask(connection, OwnCommand.text(CommandType.INFO, "server")));
-        var replication = ErrorReplies.ifOffered(ask(connection, OwnCommand.text(CommandType.INFO, "replication")));
+        var id = ErrorReplies.nullIfUnsupported(send(connection, InternalCommands.number(CommandType.CLIENT, "ID")));
+        var server =
+                ErrorReplies.nullIfUnsupported(send(connection, InternalCommands.text(CommandType.INFO, "server")));
+        var replication = ErrorReplies.nullIfUnsupported(
+                send(connection, InternalCommands.text(CommandType.INFO, "replication")));
         return CompletableFuture.allOf(loaded, id, server, replication).thenCompose(done -> {
-            Landing landing = Landing.of(address, server.join(), replication.join());
-            Long number = id.join();
-            if (number == null || landing.runId() == null) {
-                return CompletableFuture.completedFuture(new Greeted(connection, landing, null));
+            ReachedServer reachedServer = ReachedServer.of(address, server.join(), replication.join());
+            Long clientId = id.join();
+            if (clientId == null || reachedServer.runId() == null) {
+                return CompletableFuture.completedFuture(new Handshake(connection, reachedServer, null));
             }
-            return peer(connection, landing)
-                    .thenApply(peer -> new Greeted(connection, landing, new LinkIdentity.Handle(number, peer)));
+            return fetchPeerAddress(connection, reachedServer)
+                    .thenApply(peer ->
+                            new Handshake(connection, reachedServer, new LinkIdentity.KillFilter(clientId, peer)));
         });
     }
 
-    /** An endpoint without a history may be one of several proxies, each of which counts its connections by itself. */
-    private static CompletableFuture<@Nullable String> peer(Connection connection, Landing landing) {
-        if (landing.standing().info() != null) {
+    /**
+     * An endpoint without replication info may be one of several proxies whose client IDs overlap, so CLIENT KILL needs the address too.
+     */
+    private static CompletableFuture<@Nullable String> fetchPeerAddress(
+            Connection connection, ReachedServer reachedServer) {
+        if (reachedServer.standing().info() != null) {
             return CompletableFuture.completedFuture(null);
         }
-        return ask(connection, OwnCommand.text(CommandType.CLIENT, "INFO")).handle((line, refused) -> {
-            Matcher peer = PEER.matcher(line == null ? "" : line);
-            return peer.find() ? peer.group(1) : null;
-        });
+        return send(connection, InternalCommands.text(CommandType.CLIENT, "INFO"))
+                .handle((line, refused) -> {
+                    Matcher peer = PEER.matcher(line == null ? "" : line);
+                    return peer.find() ? peer.group(1) : null;
+                });
     }
 
-    private static <T> CompletableFuture<T> ask(Connection connection, Command<byte[], byte[], T> command) {
+    private static <T> CompletableFuture<T> send(Connection connection, Command<byte[], byte[], T> command) {
         AsyncCommand<byte[], byte[], T> reply = new AsyncCommand<>(command);
         connection.write(reply);
         return reply;
     }
 
     /** Closes the connection if the step fails, or if the server does not answer within the connect timeout. */
-    private <T> CompletionStage<T> inTime(Connection connection, CompletableFuture<T> step) {
-        Patience.expect(
+    private <T> CompletionStage<T> withConnectTimeout(Connection connection, CompletableFuture<T> step) {
+        StallAwareTimeout.start(
                 step,
                 environment.deployment().connectTimeout().toNanos(),
-                (nanos, next) -> environment.scheduler().later(nanos, () -> {
+                (nanos, next) -> environment.scheduler().schedule(nanos, () -> {
                     if (!step.isDone()) {
                         onEventLoop(connection, next, step);
                     }

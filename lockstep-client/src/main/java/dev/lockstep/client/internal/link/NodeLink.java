@@ -6,7 +6,7 @@ import dev.lockstep.client.internal.runtime.Scheduler;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.internal.ErrorReplies;
-import dev.lockstep.topology.internal.Patience;
+import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.lettuce.core.protocol.RedisCommand;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -18,122 +18,127 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection to one server process, from the moment it may carry calls until it is lost.
+ * One connection to one server process, from its handshake until it is lost; it never reconnects. It batches attempts (single transmissions
+ * of a command), detects an unresponsive server, and passes replies to its {@link Handler}.
  *
  * <p>Any thread may {@link #send}. Everything else happens on the connection's event loop.
  */
-public final class NodeLink implements Call.Carrier {
-    /* Callers put attempts into the outbox, and the first of them schedules a drain on the event loop. The drain writes all
-     * attempts with one flush. Only the event loop writes, so the order on the wire is the order of the outbox, and an INFO at
-     * the end of a drain covers everything that was sent before it.
+public final class NodeLink implements Call.QueuingLink {
+    /* Callers put attempts into the outbox, and the first of them schedules a drain on the event loop. The drain writes all attempts with
+     * one flush. Only the event loop writes, so the order on the wire is the order of the outbox, and an INFO at the end of a drain covers
+     * everything sent before it.
      *
-     * When the connection is lost, the link hands the written and the unwritten attempts to its traffic, in order. An attempt
-     * that arrives at that moment is either among them or refused. */
+     * When the connection is lost, the written and unwritten attempts go to the handler, in order. An attempt that arrives at that moment
+     * is either among them or refused. */
 
-    private static final long SWEEP = TimeUnit.MILLISECONDS.toNanos(5);
-    /* After a quiet time the link reads before it writes. This process may have stood still while a proxy closed the connection, and a
-     * write into such a socket has an unknown outcome. */
-    private static final long QUIET = TimeUnit.SECONDS.toNanos(1);
+    private static final long TIMEOUT_CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+    /* After this idle time the link reads before it writes. The JVM may have been paused while a proxy closed the connection, and a write
+     * into such a socket has an unknown outcome. */
+    private static final long IDLE_THRESHOLD_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** Decides what a link sends along with the calls, and what becomes of the replies. Runs on the link's event loop. */
-    public interface Traffic {
+    public interface Handler {
         /** Adds the client's own commands to a batch that the link is about to write. */
-        void compose(List<Attempt> batch, NodeLink link, long now);
+        void beforeWrite(List<Attempt> batch, NodeLink link, long nowNanos);
 
         /** The reply to a call has arrived. It may be an error. */
-        void replied(Attempt attempt, Call call, NodeLink link);
+        void onCallReply(Attempt attempt, Call call, NodeLink link);
 
         /** The oldest attempt has been unanswered for longer than the socket timeout. Repeated while that lasts. */
-        void silent(NodeLink link, long forNanos);
+        void onUnresponsive(NodeLink link, long durationNanos);
 
         /** Whether commands wait in the server, so that the link need not notice silence at once. */
         default boolean expectsSilence() {
             return false;
         }
 
-        /** A silent link has answered. */
-        void answering(NodeLink link);
+        /** An unresponsive link has replied again. */
+        void onResponsive(NodeLink link);
 
         /**
          * The link is lost. Called once.
          *
-         * @param open the attempts of calls that have no reply, written or not, in the order of the calls
+         * @param unanswered the attempts of calls that have no reply, written or not, in the order of the calls
          */
-        void lost(NodeLink link, List<Attempt> open);
+        void onLinkLost(NodeLink link, List<Attempt> unanswered);
     }
 
     public final NodeAddress address;
     public final LinkIdentity identity;
 
-    /** What the link found when it was opened. */
-    public final Landing landing;
-    /** The server's first report; null if it shows no history. */
-    public final @Nullable ReplicationInfo greeting;
+    /** The server as the handshake identified it. */
+    public final ReachedServer reachedServer;
+    /** From the handshake; null if the endpoint reports no replication ID, as with a proxy. */
+    public final @Nullable ReplicationInfo initialReplicationInfo;
 
     private final Connection connection;
-    private final Traffic traffic;
+    private final Handler handler;
     private final long socketTimeoutNanos;
     private final Scheduler scheduler;
     private final Outbox outbox = new Outbox();
-    private final AtomicBoolean scheduled = new AtomicBoolean();
-    private final Runnable drain = this::drain;
+    private final AtomicBoolean drainScheduled = new AtomicBoolean();
+    private final Runnable drainTask = this::drain;
     private final AtomicBoolean closing = new AtomicBoolean();
     private volatile boolean dead;
 
     // Confined to the event loop.
     private final ArrayDeque<Attempt> inFlight = new ArrayDeque<>();
-    private final List<Attempt> brokenOff = new ArrayList<>();
-    private long lastReadAt;
-    private long sweptAt;
-    private long silence;
-    private boolean sweeping;
-    private boolean silent;
-    private boolean retiring;
-    private long retiresAt;
+    private final List<Attempt> failedAttempts = new ArrayList<>();
+    private long lastReadAtNanos;
+    private long checkedAtNanos;
+    private long unresponsiveNanos;
+    private boolean timeoutCheckScheduled;
+    private boolean unresponsive;
+    private boolean closeRequested;
+    private long closeDeadlineNanos;
 
     NodeLink(
-            LinkOpener.Greeted greeted, String process, Traffic traffic, long socketTimeoutNanos, Scheduler scheduler) {
-        this.landing = greeted.landing();
-        this.address = landing.address();
-        this.identity = greeted.as(process);
-        this.greeting = landing.standing().info();
-        this.connection = greeted.connection();
-        this.traffic = traffic;
+            LinkOpener.Handshake handshake,
+            String serverId,
+            Handler handler,
+            long socketTimeoutNanos,
+            Scheduler scheduler) {
+        this.reachedServer = handshake.reachedServer();
+        this.address = reachedServer.address();
+        this.identity = handshake.toIdentity(serverId);
+        this.initialReplicationInfo = reachedServer.standing().info();
+        this.connection = handshake.connection();
+        this.handler = handler;
         this.socketTimeoutNanos = socketTimeoutNanos;
         this.scheduler = scheduler;
-        this.lastReadAt = scheduler.now();
-        this.sweptAt = lastReadAt;
+        this.lastReadAtNanos = scheduler.nowNanos();
+        this.checkedAtNanos = lastReadAtNanos;
     }
 
     /** Sets the connection's hooks. Must come before the first send. */
     void start() {
-        run(() -> {
-            connection.onRead(() -> lastReadAt = scheduler.now());
-            connection.onLoss(this::die);
+        execute(() -> {
+            connection.onRead(() -> lastReadAtNanos = scheduler.nowNanos());
+            connection.onLoss(this::onDisconnected);
         });
     }
 
     /** Queues an attempt of the call; false if the link is lost and has not taken it. */
     public boolean send(Call call) {
-        return call.failsIfBlocking(connection) || send(new Attempt(call, this));
+        return call.failIfWouldDeadlock(connection) || send(new Attempt(call, this));
     }
 
     /** Queues one of the client's own commands; false if the link is lost and has not taken it. */
-    public boolean send(RedisCommand<?, ?, ?> command, Attempt.Own own) {
-        return send(new Attempt(command, this, own));
+    public boolean send(RedisCommand<?, ?, ?> command, Attempt.Callback callback) {
+        return send(new Attempt(command, this, callback));
     }
 
     private boolean send(Attempt attempt) {
         if (dead || !outbox.add(attempt)) {
             return false;
         }
-        wake();
+        scheduleDrain();
         return true;
     }
 
     /** Queues the calls of one caller together; false if the link has taken none of them. */
     public boolean sendAll(List<Call> calls) {
-        if (dead || calls.get(0).blocksLoopOf(connection)) {
+        if (dead || calls.get(0).blocksEventLoopOf(connection)) {
             return false;
         }
         List<Attempt> attempts = new ArrayList<>(calls.size());
@@ -143,16 +148,17 @@ public final class NodeLink implements Call.Carrier {
         if (!outbox.addAll(attempts)) {
             return false;
         }
-        wake();
+        scheduleDrain();
         return true;
     }
 
     /** Whether the error is a proxy's own, which says that its server has not answered. */
-    public boolean isOfProxy(@Nullable String error) {
-        // So twemproxy fails the calls to a server that loads its data. A server, which names its role, means something
-        // else by it.
-        boolean loading = landing.standing().told() == null && "ERR Invalid argument".equals(error);
-        return greeting == null && (loading || ErrorReplies.isNotPassedOn(error) || ErrorReplies.isNotAnswered(error));
+    public boolean isProxyError(@Nullable String error) {
+        // This is twemproxy's error for a backend that is loading. From a real server, which reports its role, it
+        // means something else.
+        boolean loading = reachedServer.standing().told() == null && "ERR Invalid argument".equals(error);
+        return initialReplicationInfo == null
+                && (loading || ErrorReplies.isNotForwarded(error) || ErrorReplies.isUpstreamFailure(error));
     }
 
     @Override
@@ -160,15 +166,15 @@ public final class NodeLink implements Call.Carrier {
         return dead;
     }
 
-    /** Schedules a drain, even of an empty outbox, so that the traffic can add a command. */
-    public void wake() {
-        if (!scheduled.get() && scheduled.compareAndSet(false, true)) {
-            run(drain);
+    /** Schedules a drain, even of an empty outbox, so that the handler can add a command. */
+    public void scheduleDrain() {
+        if (!drainScheduled.get() && drainScheduled.compareAndSet(false, true)) {
+            execute(drainTask);
         }
     }
 
     /** Runs the action on the event loop, unless the loop has ended with the client. */
-    public void run(Runnable action) {
+    public void execute(Runnable action) {
         try {
             connection.execute(action);
         } catch (RejectedExecutionException clientIsClosing) {
@@ -177,8 +183,8 @@ public final class NodeLink implements Call.Carrier {
     }
 
     /** Runs the action on the event loop after a delay. Netty's own timers would spin for half a millisecond before each deadline. */
-    public void runIn(long nanos, Runnable action) {
-        scheduler.later(nanos, () -> run(action));
+    public void schedule(long delayNanos, Runnable action) {
+        scheduler.schedule(delayNanos, () -> execute(action));
     }
 
     /** Closes the connection without waiting for replies. */
@@ -189,99 +195,99 @@ public final class NodeLink implements Call.Carrier {
     }
 
     /** Whether this client has closed the connection, and not the other side. */
-    public boolean wasClosedHere() {
+    public boolean wasClosedLocally() {
         return closing.get();
     }
 
-    /** Closes the connection as soon as it has answered everything or falls silent. */
-    public void retire() {
-        retire(0, false);
+    /** Closes the connection as soon as all replies have arrived or it becomes unresponsive. */
+    public void closeGracefully() {
+        closeGracefully(0, false);
     }
 
     /**
-     * Closes the connection as soon as it has answered everything, or is silent after a grace period.
+     * Closes the connection as soon as all replies have arrived, or it is unresponsive after a grace period.
      *
-     * @param alive whether the node has just answered elsewhere. If so, the period begins now, and otherwise at the last reply
+     * @param alive whether the node has just replied on another connection. If so, the period starts now, and otherwise at the last reply
      */
-    public void retire(long graceNanos, boolean alive) {
-        run(() -> {
-            long now = scheduler.now();
-            retiring = true;
-            retiresAt = (alive ? now : lastReadAt) + graceNanos;
-            if (inFlight.isEmpty() || (silent && now - retiresAt >= 0)) {
+    public void closeGracefully(long graceNanos, boolean alive) {
+        execute(() -> {
+            long nowNanos = scheduler.nowNanos();
+            closeRequested = true;
+            closeDeadlineNanos = (alive ? nowNanos : lastReadAtNanos) + graceNanos;
+            if (inFlight.isEmpty() || (unresponsive && nowNanos - closeDeadlineNanos >= 0)) {
                 close();
             }
         });
     }
 
     private void drain() {
-        long now = scheduler.now();
-        if (inFlight.isEmpty() && now - lastReadAt > QUIET) {
-            lastReadAt = now;
-            connection.afterReading(drain);
+        long nowNanos = scheduler.nowNanos();
+        if (inFlight.isEmpty() && nowNanos - lastReadAtNanos > IDLE_THRESHOLD_NANOS) {
+            lastReadAtNanos = nowNanos;
+            connection.afterReading(drainTask);
             return;
         }
-        scheduled.set(false);
+        drainScheduled.set(false);
         if (dead) {
             return;
         }
-        List<Attempt> sending = new ArrayList<>();
-        outbox.takeAll(sending);
-        if (greeting == null) {
-            sending.forEach(NodeLink::refuseIfDurable);
+        List<Attempt> attempts = new ArrayList<>();
+        outbox.takeAll(attempts);
+        if (initialReplicationInfo == null) {
+            attempts.forEach(NodeLink::refuseIfDurable);
         }
-        sending.removeIf(attempt -> attempt.call != null && !attempt.call.send(address));
-        traffic.compose(sending, this, now);
-        if (sending.isEmpty()) {
+        attempts.removeIf(attempt -> attempt.call != null && !attempt.call.markSent(address));
+        handler.beforeWrite(attempts, this, nowNanos);
+        if (attempts.isEmpty()) {
             return;
         }
-        for (int i = 0; i < sending.size(); i++) {
-            Attempt attempt = sending.get(i);
-            attempt.sentAt = now;
+        for (int i = 0; i < attempts.size(); i++) {
+            Attempt attempt = attempts.get(i);
+            attempt.sentAtNanos = nowNanos;
             inFlight.add(attempt);
         }
-        write(sending);
-        sweepSoon();
+        write(attempts);
+        scheduleTimeoutCheck();
     }
 
     private static void refuseIfDurable(Attempt attempt) {
         if (attempt.call != null) {
-            attempt.call.failsIfDurable();
+            attempt.call.failIfDurable();
         }
     }
 
-    private void write(List<Attempt> sending) {
+    private void write(List<Attempt> attempts) {
         WriteBatch batch = new WriteBatch(connection);
-        for (Attempt attempt : sending) {
+        for (Attempt attempt : attempts) {
             batch.add(attempt, attempt.length());
         }
         batch.flush();
     }
 
-    /** @param wanted false if the attempt was abandoned before its reply came */
-    void replied(Attempt attempt, boolean wanted) {
-        takeOff(attempt);
-        if (silent) {
-            silent = false;
-            traffic.answering(this);
+    /** @param stillAwaited false if the attempt was abandoned before its reply came */
+    void onReply(Attempt attempt, boolean stillAwaited) {
+        removeInFlight(attempt);
+        if (unresponsive) {
+            unresponsive = false;
+            handler.onResponsive(this);
         }
-        if (wanted && attempt.own != null) {
-            attempt.own.answered(attempt);
-        } else if (wanted && attempt.call != null) {
-            traffic.replied(attempt, attempt.call, this);
+        if (stillAwaited && attempt.callback != null) {
+            attempt.callback.onReply(attempt);
+        } else if (stillAwaited && attempt.call != null) {
+            handler.onCallReply(attempt, attempt.call, this);
         }
-        if (retiring && inFlight.isEmpty()) {
+        if (closeRequested && inFlight.isEmpty()) {
             close();
         }
     }
 
     /** Lettuce has failed the attempt, and is about to report the loss of the socket. */
-    void failed(Attempt attempt) {
-        takeOff(attempt);
-        brokenOff.add(attempt);
+    void onAttemptFailed(Attempt attempt) {
+        removeInFlight(attempt);
+        failedAttempts.add(attempt);
     }
 
-    private void takeOff(Attempt attempt) {
+    private void removeInFlight(Attempt attempt) {
         if (inFlight.peekFirst() == attempt) {
             inFlight.pollFirst();
         } else {
@@ -289,52 +295,55 @@ public final class NodeLink implements Call.Carrier {
         }
     }
 
-    private void die() {
+    private void onDisconnected() {
         dead = true;
-        List<Attempt> open = new ArrayList<>(brokenOff);
-        open.addAll(abandonAll());
-        brokenOff.clear();
+        List<Attempt> unanswered = new ArrayList<>(failedAttempts);
+        unanswered.addAll(abandonAll());
+        failedAttempts.clear();
         inFlight.clear();
         List<Attempt> unsent = new ArrayList<>();
         outbox.close(unsent);
-        open.addAll(unsent);
-        List<Attempt.Own> owners = new ArrayList<>();
-        open.removeIf(attempt -> attempt.own != null && owners.add(attempt.own));
+        unanswered.addAll(unsent);
+        List<Attempt.Callback> callbacks = new ArrayList<>();
+        unanswered.removeIf(attempt -> attempt.callback != null && callbacks.add(attempt.callback));
         try {
-            traffic.lost(this, open);
+            handler.onLinkLost(this, unanswered);
         } finally {
-            owners.forEach(Attempt.Own::lost);
+            callbacks.forEach(Attempt.Callback::onConnectionLost);
         }
     }
 
-    private void sweepSoon() {
-        if (!sweeping && !inFlight.isEmpty()) {
-            sweeping = true;
-            runIn(traffic.expectsSilence() ? Patience.STEP : SWEEP, this::sweep);
+    private void scheduleTimeoutCheck() {
+        if (!timeoutCheckScheduled && !inFlight.isEmpty()) {
+            timeoutCheckScheduled = true;
+            schedule(
+                    handler.expectsSilence() ? StallAwareTimeout.STEP_NANOS : TIMEOUT_CHECK_INTERVAL_NANOS,
+                    this::checkTimeout);
         }
     }
 
-    private void sweep() {
-        sweeping = false;
+    private void checkTimeout() {
+        timeoutCheckScheduled = false;
         Attempt oldest = inFlight.peekFirst();
         if (oldest == null || dead) {
-            silence = 0;
+            unresponsiveNanos = 0;
             return;
         }
-        long now = scheduler.now();
-        // A long reply that is still coming in is no silence.
-        long age = Math.min(now - oldest.sentAt, now - lastReadAt);
-        // Nor is a stall of this process, which delays the sweep.
-        silence = Math.min(age, silence + Math.min(now - sweptAt, Patience.STEP));
-        sweptAt = now;
-        if (silence > socketTimeoutNanos) {
-            silent = true;
-            traffic.silent(this, silence);
-            if (retiring && now - retiresAt >= 0) {
+        long nowNanos = scheduler.nowNanos();
+        // A long reply that is still arriving does not count as unresponsive.
+        long waitedNanos = Math.min(nowNanos - oldest.sentAtNanos, nowNanos - lastReadAtNanos);
+        // Each check adds a capped amount, so that a pause of this JVM does not count either.
+        unresponsiveNanos = Math.min(
+                waitedNanos, unresponsiveNanos + Math.min(nowNanos - checkedAtNanos, StallAwareTimeout.STEP_NANOS));
+        checkedAtNanos = nowNanos;
+        if (unresponsiveNanos > socketTimeoutNanos) {
+            unresponsive = true;
+            handler.onUnresponsive(this, unresponsiveNanos);
+            if (closeRequested && nowNanos - closeDeadlineNanos >= 0) {
                 close();
             }
         }
-        sweepSoon();
+        scheduleTimeoutCheck();
     }
 
     /** Gives up the attempts that are written and unanswered, and returns them, oldest first. */
@@ -343,15 +352,15 @@ public final class NodeLink implements Call.Carrier {
     }
 
     /** As {@link #abandonAll}, for the attempts that match. */
-    public List<Attempt> abandon(Predicate<Attempt> which) {
-        List<Attempt> given = new ArrayList<>(inFlight);
-        given.removeIf(attempt -> attempt.isDone() || !which.test(attempt));
-        given.forEach(Attempt::abandon);
-        return given;
+    public List<Attempt> abandon(Predicate<Attempt> filter) {
+        List<Attempt> abandoned = new ArrayList<>(inFlight);
+        abandoned.removeIf(attempt -> attempt.isDone() || !filter.test(attempt));
+        abandoned.forEach(Attempt::abandon);
+        return abandoned;
     }
 
     /** The calls that are written, and whose callers still wait, oldest first. */
-    public List<Call> unanswered() {
+    public List<Call> unansweredCalls() {
         List<Call> calls = new ArrayList<>();
         for (Attempt attempt : inFlight) {
             if (attempt.call != null && !attempt.call.isDone()) {
@@ -368,7 +377,7 @@ public final class NodeLink implements Call.Carrier {
 
     @Override
     public String toString() {
-        LinkIdentity.Handle handle = identity.handle();
-        return address + (handle == null ? "" : " (connection " + handle.id() + ")");
+        LinkIdentity.KillFilter killFilter = identity.killFilter();
+        return address + (killFilter == null ? "" : " (connection " + killFilter.id() + ")");
     }
 }

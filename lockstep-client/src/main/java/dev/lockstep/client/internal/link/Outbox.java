@@ -5,7 +5,10 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** The attempts that wait to be written on one link. Any thread may add one, and the event loop takes all of them in order. */
+/**
+ * A lock-free queue of the commands (attempts) that wait to be written on one connection. Any thread may add, and the event loop takes all
+ * of them in order.
+ */
 final class Outbox {
     /* The outbox is a stack that is linked through the attempts themselves. The event loop takes it whole and reverses it. That costs
      * one compare-and-set for each attempt, and no allocation. Closing replaces the stack with an end mark, so an attempt is either
@@ -13,19 +16,19 @@ final class Outbox {
 
     private static final Object CLOSED = new Object();
 
-    private final AtomicReference<@Nullable Object> newest = new AtomicReference<>();
+    private final AtomicReference<@Nullable Object> head = new AtomicReference<>();
 
     /** Appends the attempt; false if the outbox is closed. An attempt may be added only once. */
     @SuppressWarnings("ReferenceEquality") // the end mark is one object
     boolean add(Attempt attempt) {
-        Object before;
+        Object oldHead;
         do {
-            before = newest.get();
-            if (before == CLOSED) {
+            oldHead = head.get();
+            if (oldHead == CLOSED) {
                 return false;
             }
-            attempt.before = (Attempt) before;
-        } while (!newest.compareAndSet(before, attempt));
+            attempt.previous = (Attempt) oldHead;
+        } while (!head.compareAndSet(oldHead, attempt));
         return true;
     }
 
@@ -33,36 +36,36 @@ final class Outbox {
     @SuppressWarnings("ReferenceEquality") // the end mark is one object
     boolean addAll(List<Attempt> attempts) {
         for (int i = 1; i < attempts.size(); i++) {
-            attempts.get(i).before = attempts.get(i - 1);
+            attempts.get(i).previous = attempts.get(i - 1);
         }
-        Object before;
+        Object oldHead;
         do {
-            before = newest.get();
-            if (before == CLOSED) {
+            oldHead = head.get();
+            if (oldHead == CLOSED) {
                 return false;
             }
-            attempts.get(0).before = (Attempt) before;
-        } while (!newest.compareAndSet(before, attempts.get(attempts.size() - 1)));
+            attempts.get(0).previous = (Attempt) oldHead;
+        } while (!head.compareAndSet(oldHead, attempts.get(attempts.size() - 1)));
         return true;
     }
 
     /** Moves all attempts to {@code target}, which must be empty. */
     void takeAll(List<Attempt> target) {
-        empty(null, target);
+        swapAndDrain(null, target);
     }
 
     /** Moves all attempts to {@code target}, which must be empty, and refuses later ones. */
     void close(List<Attempt> target) {
-        empty(CLOSED, target);
+        swapAndDrain(CLOSED, target);
     }
 
-    private void empty(@Nullable Object instead, List<Attempt> target) {
-        if (newest.getAndSet(instead) instanceof Attempt taken) {
+    private void swapAndDrain(@Nullable Object newHead, List<Attempt> target) {
+        if (head.getAndSet(newHead) instanceof Attempt taken) {
             Attempt next = taken;
             while (next != null) {
                 target.add(next);
-                Attempt older = next.before;
-                next.before = null;
+                Attempt older = next.previous;
+                next.previous = null;
                 next = older;
             }
             Collections.reverse(target);

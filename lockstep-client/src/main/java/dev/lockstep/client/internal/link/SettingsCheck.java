@@ -15,14 +15,14 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Asks each server process once for the settings under which its replication offset misrepresents its data. Thread-safe. */
+/** Checks each server process once for settings under which its replication offset misrepresents its data. Thread-safe. */
 final class SettingsCheck {
     /* With "repl-diskless-load flush-before-load", a replica whose full sync breaks off has lost its data, but reports its old offset.
      * With "replica-ignore-maxmemory no", a replica evicts keys that its primary still has at the same offset. */
 
     private static final Logger log = LoggerFactory.getLogger(SettingsCheck.class);
 
-    private record Rule(String name, String unsafe, String consequence) {}
+    private record Rule(String name, String unsafeValue, String consequence) {}
 
     private static final List<Rule> RULES = List.of(
             new Rule(
@@ -36,32 +36,32 @@ final class SettingsCheck {
                     "a replica evicts keys that its primary still has, and does not report which. Set it to yes"));
 
     private final Events events;
-    private final Set<String> asked = ConcurrentHashMap.newKeySet();
+    private final Set<String> checkedServers = ConcurrentHashMap.newKeySet();
 
     SettingsCheck(Events events) {
         this.events = events;
     }
 
-    /** Asks the link's process, unless the client has asked it before. */
-    void ask(NodeLink link) {
-        if (asked.add(Objects.requireNonNullElse(link.identity.runId(), link.identity.process()))) {
-            RULES.forEach(rule -> link.send(question(rule), attempt -> judge(rule, attempt)));
+    void checkOnce(NodeLink link) {
+        if (checkedServers.add(Objects.requireNonNullElse(link.identity.runId(), link.identity.serverId()))) {
+            RULES.forEach(rule -> link.send(configGet(rule), attempt -> evaluate(rule, attempt)));
         }
     }
 
-    private static Command<String, String, Map<String, String>> question(Rule rule) {
+    private static Command<String, String, Map<String, String>> configGet(Rule rule) {
         return new Command<>(
                 CommandType.CONFIG,
                 new MapOutput<>(StringCodec.UTF8),
                 new CommandArgs<>(StringCodec.UTF8).add("GET").add(rule.name()));
     }
 
-    private void judge(Rule rule, Attempt attempt) {
+    private void evaluate(Rule rule, Attempt attempt) {
         if (attempt.error() != null) {
             log.debug("{} does not report its {}: {}", attempt.link, rule.name(), attempt.error());
         } else if (attempt.getOutput().get() instanceof Map<?, ?> settings
-                && rule.unsafe().equals(settings.get(rule.name()))) {
-            events.unsafe(new UnsafeSetting(attempt.link.address, rule.name(), rule.unsafe(), rule.consequence()));
+                && rule.unsafeValue().equals(settings.get(rule.name()))) {
+            events.onUnsafeSetting(
+                    new UnsafeSetting(attempt.link.address, rule.name(), rule.unsafeValue(), rule.consequence()));
         }
     }
 }

@@ -21,11 +21,14 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** What every lane of a shard may use: the shard's history, the clock, new links, and the topology. It leads to no lane. Thread-safe. */
+/**
+ * The services that all connections (links) of one shard share: its replication state, the scheduler, the link opener, and access to the
+ * topology watcher, which probes the servers on connections of its own. Thread-safe.
+ */
 public final class ShardContext {
 
-    /** A link counts as half-open if it stays silent for so long while its server answers the topology's probes. */
-    public static final long HALF_OPEN_AFTER = TimeUnit.SECONDS.toNanos(2);
+    /** A link counts as half-open if it is unresponsive for this long while its server answers the topology's probes. */
+    public static final long HALF_OPEN_AFTER_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     public final ShardHistory history;
     public final LinkOpener opener;
@@ -33,8 +36,7 @@ public final class ShardContext {
     public final Events events;
     public final Counters counters;
 
-    /** Whether slots can move to another shard, as in a Redis Cluster. */
-    public final boolean slotsMove;
+    public final boolean isCluster;
 
     private final Environment environment;
     private final TopologySource topology;
@@ -46,7 +48,7 @@ public final class ShardContext {
         this.events = environment.events();
         this.counters = events.counters();
         this.topology = environment.topology();
-        this.slotsMove = topology.slots() > 0;
+        this.isCluster = topology.slotCount() > 0;
         this.history = new ShardHistory(name, topology.histories());
     }
 
@@ -54,65 +56,65 @@ public final class ShardContext {
         return history.name();
     }
 
-    /** See {@link Environment#problem}. */
-    public String problem() {
-        return environment.problem();
+    /** A colon and the reason why no primary was ever found; empty once one was found. */
+    public String discoveryErrorSuffix() {
+        return environment.discoveryErrorSuffix();
     }
 
     /** The redirect in a node's error; null if there is no error, or another one. */
     @Nullable
-    public Redirect redirect(@Nullable String error, NodeAddress node) {
-        Redirect read = error == null || !slotsMove
+    public Redirect parseRedirect(@Nullable String error, NodeAddress node) {
+        Redirect parsed = error == null || !isCluster
                 ? null
-                : Redirect.read(error, node, environment.deployment().addressTranslation());
-        return read == null ? null : read.towards(topology::known);
+                : Redirect.parse(error, node, environment.deployment().addressTranslation());
+        return parsed == null ? null : parsed.mapNode(topology::canonicalAddress);
     }
 
-    /** Passes a node's report on to the topology, if its role or its history is a surprise. */
-    public void heard(NodeAddress node, ReplicationInfo info, @Nullable Role expected) {
-        Lineage known = history.lineage();
-        if (known == null || !known.history().equals(info.position().history()) || info.role() != expected) {
+    /** Forwards a node's INFO to the topology watcher if its role or replication ID is unexpected. */
+    public void reportIfUnexpected(NodeAddress node, ReplicationInfo info, @Nullable Role expected) {
+        Lineage lineage = history.lineage();
+        if (lineage == null || !lineage.history().equals(info.position().history()) || info.role() != expected) {
             topology.histories().learn(info);
-            topology.learn(node, info);
+            topology.reportInfo(node, info);
         }
     }
 
     /** Makes the topology probe the node now. */
-    public void suspect(NodeAddress node, String why) {
-        topology.suspect(node, why);
+    public void requestProbe(NodeAddress node, String reason) {
+        topology.requestProbe(node, reason);
     }
 
     /** Whether the node answers on the topology's own connection. */
-    public boolean answersProbes(NodeAddress address) {
+    public boolean isReachable(NodeAddress address) {
         Node node = nodeAt(address, false);
         return node != null && node.reachable();
     }
 
     /** Whether the topology has a node at this address that does not answer. */
-    public boolean isSilent(NodeAddress address) {
+    public boolean isUnreachable(NodeAddress address) {
         Node node = nodeAt(address, false);
         return node != null && !node.reachable();
     }
 
     /** Whether the topology has a primary at this address, which answers. */
-    public boolean answersAsPrimary(NodeAddress address) {
+    public boolean isReachablePrimary(NodeAddress address) {
         Node node = nodeAt(address, true);
         return node != null && node.reachable();
     }
 
     /** Whether {@code holdWhenIsolated} forbids calls to this primary now. */
-    public boolean mustHoldFor(NodeAddress primary) {
+    public boolean isBlockedByIsolation(NodeAddress primary) {
         return environment.deployment().holdWhenIsolated() && primary.equals(topology.isolatedPrimary());
     }
 
-    /** Whether the topology has this landing's process as the primary at the address. */
-    public boolean leadsTo(NodeAddress address, Landing landing) {
+    /** Whether the topology's primary at the address is this server process. */
+    public boolean isPrimaryAt(NodeAddress address, ReachedServer server) {
         Node node = nodeAt(address, true);
-        return node != null && node.runId() != null && node.runId().equals(landing.runId());
+        return node != null && node.runId() != null && node.runId().equals(server.runId());
     }
 
     private @Nullable Node nodeAt(NodeAddress address, boolean onlyPrimaries) {
-        for (Shard shard : topology.seen().shards()) {
+        for (Shard shard : topology.latestObserved().shards()) {
             Node node = shard.primary();
             if (node != null && node.address().equals(address)) {
                 return node;
@@ -126,53 +128,60 @@ public final class ShardContext {
         return null;
     }
 
-    /** Whether a new connection has found the server that the topology has at its address. Tells the topology. */
-    public boolean expects(Landing landing, boolean asPrimary) {
-        boolean undecided = asPrimary && isStandalone() && topology.isWeighingRival(); // before it reads the topology
-        Node node = nodeAt(landing.address(), asPrimary);
+    /**
+     * Returns whether a new connection has reached the server that the topology has at its address, and reports the result to the watcher.
+     */
+    public boolean verifyServer(ReachedServer server, boolean asPrimary) {
+        // must precede reading the topology
+        boolean undecided = asPrimary && isStandalone() && topology.isEvaluatingCompetingPrimary();
+        Node node = nodeAt(server.address(), asPrimary);
         Position position = node == null ? null : node.position();
         boolean expected = node != null
-                && (!asPrimary || landing.isPrimary())
-                && landing.isAt(node.runId(), position == null ? null : position.history());
-        landed(landing, expected);
+                && (!asPrimary || server.isPrimary())
+                && server.matches(node.runId(), position == null ? null : position.history());
+        reportConnection(server, expected);
         return expected && !undecided;
     }
 
     /** Tells the topology whether a new connection has found the right server. */
-    public void landed(Landing landing, boolean expected) {
-        topology.landed(landing.address(), expected, landing.standing().info());
+    public void reportConnection(ReachedServer server, boolean expected) {
+        topology.reportConnection(server.address(), expected, server.standing().info());
     }
 
-    /** The pause before the next attempt to connect, which grows no further than this client's share of the server allows. */
-    public long dialPause(Backoff usual, int earlierFailures) {
-        long share = topology.dialPause();
-        long pause = usual.nanos(earlierFailures);
-        return pause < usual.nanos(Integer.MAX_VALUE) ? pause : Math.max(pause, share);
+    /**
+     * The delay before the next connection attempt. At the backoff's maximum it is extended to this client's share of the server's
+     * connection budget.
+     */
+    public long reconnectDelayNanos(Backoff backoff, int earlierFailures) {
+        long budgetNanos = topology.reconnectDelayNanos();
+        long delayNanos = backoff.delayNanos(earlierFailures);
+        return delayNanos < backoff.delayNanos(Integer.MAX_VALUE) ? delayNanos : Math.max(delayNanos, budgetNanos);
     }
 
-    /** The pause before the next question about a replica's offset. It goes on doubling until it is within this client's share. */
-    public long questionPause(Backoff usual, int inVain) {
-        long doubled = usual.unit().toNanos(usual.first()) << Math.min(inVain, 20);
-        return Math.max(usual.nanos(inVain), Math.min(doubled, topology.questionPause()));
+    /** The delay before the next poll of a replica's offset. It keeps doubling until it fits this client's share of the polling budget. */
+    public long pollDelayNanos(Backoff backoff, int pollsWithoutProgress) {
+        long doubledNanos = backoff.unit().toNanos(backoff.initialDelay()) << Math.min(pollsWithoutProgress, 20);
+        return Math.max(backoff.delayNanos(pollsWithoutProgress), Math.min(doubledNanos, topology.pollDelayNanos()));
     }
 
-    /** Whether nothing is known against the promise. */
-    public boolean keeps(Promise promise) {
+    /** Whether the deployment supports the guarantee, as far as is known. */
+    public boolean supports(Promise promise) {
         return !topology.current().unkeptPromises().containsKey(promise);
     }
 
     /** Whether the endpoint is a proxy that closes the connection at a command that it does not know. */
     public boolean closesAtUnknownCommands() {
-        return !topology.isGreeted();
+        return !topology.supportsHandshake();
     }
 
     /** Whether only the primary knows the replicas, since there are neither sentinels nor a cluster. */
     public boolean isStandalone() {
-        return !slotsMove && environment.deployment().mode() == Deployment.Mode.STANDALONE;
+        return !isCluster && environment.deployment().mode() == Deployment.Mode.STANDALONE;
     }
 
-    /** The address that the topology uses for a node that a server announces so. */
-    public NodeAddress reached(NodeAddress announced) {
-        return topology.known(environment.deployment().addressTranslation().apply(announced));
+    /** Maps an address that a server announces to the one that the topology uses. */
+    public NodeAddress resolveAddress(NodeAddress announced) {
+        return topology.canonicalAddress(
+                environment.deployment().addressTranslation().apply(announced));
     }
 }

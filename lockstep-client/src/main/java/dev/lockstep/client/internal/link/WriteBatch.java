@@ -5,10 +5,13 @@ import io.lettuce.core.protocol.RedisCommand;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Writes commands with one flush. Each message takes one buffer, so none may grow large. Only for the connection's event loop. */
+/**
+ * Writes commands with one flush. They are grouped into Netty messages of limited size, since each message needs one buffer. Only for the
+ * connection's event loop.
+ */
 public final class WriteBatch {
 
-    private static final int MESSAGE_BYTES = 64 << 10;
+    private static final int MAX_MESSAGE_BYTES = 64 << 10;
 
     private final Connection connection;
     private List<RedisCommand<?, ?, ?>> message = new ArrayList<>();
@@ -22,7 +25,7 @@ public final class WriteBatch {
     public void add(RedisCommand<?, ?, ?> command, int length) {
         message.add(command);
         bytes += length;
-        if (bytes > MESSAGE_BYTES) {
+        if (bytes > MAX_MESSAGE_BYTES) {
             connection.writeTogether(message, bytes);
             message = new ArrayList<>();
             bytes = 0;

@@ -1,5 +1,6 @@
 /**
- * One connection to one server, and what all lanes share. Knows no lane. Begin at {@code NodeLink}.
+ * Links (single connections to one server): opening them, batching their writes, and detecting their failure. Independent of the lanes that
+ * own them. Start at {@code NodeLink}.
  */
 @NullMarked
 package dev.lockstep.client.internal.link;

@@ -2,10 +2,10 @@ package dev.lockstep.client.internal.near;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.history.Floor;
-import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.history.KeyBuckets;
 import dev.lockstep.client.internal.history.Lineage;
+import dev.lockstep.client.internal.history.ReadFloor;
+import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.history.TrackingPeriod;
 import dev.lockstep.client.internal.link.CallRouter;
 import dev.lockstep.client.internal.link.NodeLink;
@@ -24,40 +24,40 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The lane for the reads of near caches: one link to a shard's primary, on which the primary also sends invalidations. Thread-safe.
+ * Maintains the link (connection) to a shard's primary that has {@code CLIENT TRACKING} enabled. Near (in-process) caches read through it
+ * and receive its invalidations. Thread-safe.
  *
- * <p>The link exists while there are a near cache and a primary. A read that cannot use it takes the usual lanes, and its value is not
- * kept.
+ * <p>The link exists while there are a near cache and a primary. A read that cannot use it is routed normally, and its value is not cached.
  */
 public final class TrackedLane implements TrackingPeriod.Shard {
 
     private static final Logger log = LoggerFactory.getLogger(TrackedLane.class);
-    private static final Backoff RETRY = new Backoff(10, 500, TimeUnit.MILLISECONDS);
+    private static final Backoff RECONNECT_BACKOFF = new Backoff(10, 500, TimeUnit.MILLISECONDS);
 
     /** The shard that the lane belongs to. */
     public interface Owner extends CallRouter {
         /** Routes a call again that was not answered here. The caller must not hold a lock. */
-        void again(Call call);
+        void resubmit(Call call);
 
         /** How many times the slot has moved. */
-        int moves(int slot);
+        int slotMoveCount(int slot);
 
-        /** See {@link TrackingPeriod.Shard#owns}. */
-        boolean owns(int slot, int moves);
+        /** Whether the shard owns the slot, and the slot has moved exactly this many times. */
+        boolean owns(int slot, int slotMoveCount);
     }
 
     final PrimaryLane primary;
     final Owner owner;
     private final ShardContext shard;
-    private final Trackers trackers;
-    private volatile @Nullable NodeLink usable;
-    private volatile @Nullable String refusal;
+    private final NearCacheRegistry nearCaches;
+    private volatile @Nullable NodeLink usableLink;
+    private volatile @Nullable String lastWarning;
 
     @GuardedBy("this")
     private @Nullable NodeLink link;
 
     @GuardedBy("this")
-    private @Nullable TrackedTraffic traffic;
+    private @Nullable TrackedLinkHandler handler;
 
     @GuardedBy("this")
     private boolean opening;
@@ -68,11 +68,11 @@ public final class TrackedLane implements TrackingPeriod.Shard {
     @GuardedBy("this")
     private int failures;
 
-    public TrackedLane(ShardContext shard, PrimaryLane primary, Owner owner, Trackers trackers) {
+    public TrackedLane(ShardContext shard, PrimaryLane primary, Owner owner, NearCacheRegistry nearCaches) {
         this.shard = shard;
         this.primary = primary;
         this.owner = owner;
-        this.trackers = trackers;
+        this.nearCaches = nearCaches;
     }
 
     @Override
@@ -81,89 +81,91 @@ public final class TrackedLane implements TrackingPeriod.Shard {
     }
 
     @Override
-    public boolean owns(int slot, int moves) {
-        return owner.owns(slot, moves);
+    public boolean owns(int slot, int slotMoveCount) {
+        return owner.owns(slot, slotMoveCount);
     }
 
     @Override
-    public boolean isCovered(Floors session, TrackingPeriod.Report report) {
-        Floor floor = session.of(shard.history);
+    public boolean tryAdvanceSession(SessionFloors session, TrackingPeriod.Report report) {
+        ReadFloor floor = session.forShard(shard.history);
         boolean covered = floor.isCoveredBy(report, KeyBuckets.ALL);
         Position position = report.position();
         if (covered && position != null) {
-            floor.raise(KeyBuckets.ALL, position); // its token must cover the hit
+            floor.raise(KeyBuckets.ALL, position); // the session's token must cover the cache hit
         }
         return covered;
     }
 
     /** Sends a read; false if the lane has no usable link. */
     public boolean send(Call call) {
-        NodeLink to = usable;
-        if (to == null || shard.history.isRepairing()) {
+        NodeLink target = usableLink;
+        if (target == null || shard.history.isRepairing()) {
             return false;
         }
-        if (call.floor(shard.history).unknown(call.buckets) != null) {
-            primary.demand(); // no kept value can serve this session until the position is known
+        if (call.floor(shard.history).unresolvedMark(call.buckets) != null) {
+            primary.trackPositionEagerly(); // no cached value can serve this session until its position is known
         }
-        return to.send(call);
+        return target.send(call);
     }
 
     /** Opens or closes the link after the primary has changed, or after a near cache has come or gone. */
-    public void follow() {
-        NodeLink left = null;
-        TrackedTraffic ended = null;
+    public void updateLink() {
+        NodeLink obsoleteLink = null;
+        TrackedLinkHandler obsoleteHandler = null;
         synchronized (this) {
-            NodeAddress to = closed || trackers.isEmpty() || !shard.keeps(Promise.NEAR_CACHE) ? null : primary.target();
-            String process = primary.process();
-            NodeLink now = link;
-            if (now != null
-                    && (!now.address.equals(to) || (process != null && !process.equals(now.identity.process())))) {
-                left = now;
-                ended = traffic;
-                usable = null;
-            } else if (now == null && to != null && process != null && !opening) {
-                connect(to);
+            NodeAddress target =
+                    closed || nearCaches.isEmpty() || !shard.supports(Promise.NEAR_CACHE) ? null : primary.target();
+            String serverId = primary.serverId();
+            NodeLink currentLink = link;
+            if (currentLink != null
+                    && (!currentLink.address.equals(target)
+                            || (serverId != null && !serverId.equals(currentLink.identity.serverId())))) {
+                obsoleteLink = currentLink;
+                obsoleteHandler = handler;
+                usableLink = null;
+            } else if (currentLink == null && target != null && serverId != null && !opening) {
+                connect(target);
             }
         }
-        if (left != null && ended != null) {
-            ended.end();
-            left.close();
+        if (obsoleteLink != null && obsoleteHandler != null) {
+            obsoleteHandler.endTracking();
+            obsoleteLink.close();
         }
     }
 
     @GuardedBy("this")
-    private void connect(NodeAddress to) {
+    private void connect(NodeAddress target) {
         opening = true;
-        TrackedTraffic next = new TrackedTraffic(this, shard, trackers);
+        TrackedLinkHandler newHandler = new TrackedLinkHandler(this, shard, nearCaches);
         shard.opener
-                .openTracked(to, primary::admit, next, next::changed)
-                .whenComplete((made, failure) -> opened(next, made, failure));
+                .openTracked(target, primary::verifyServer, newHandler, newHandler::onInvalidation)
+                .whenComplete((newLink, failure) -> onOpened(newHandler, newLink, failure));
     }
 
-    private void opened(TrackedTraffic next, @Nullable NodeLink made, @Nullable Throwable failure) {
-        boolean up;
+    private void onOpened(TrackedLinkHandler newHandler, @Nullable NodeLink newLink, @Nullable Throwable failure) {
+        boolean connected;
         synchronized (this) {
             opening = false;
-            up = made != null && !made.isDead();
-            if (made != null && up) {
-                link = made;
-                traffic = next;
-                usable = made;
+            connected = newLink != null && !newLink.isDead();
+            if (newLink != null && connected) {
+                link = newLink;
+                handler = newHandler;
+                usableLink = newLink;
                 failures = 0;
             } else {
                 retryLater();
             }
         }
-        if (made != null && up) {
-            refusal = null;
-            follow(); // the primary may have changed meanwhile
-            tick(made, next);
+        if (newLink != null && connected) {
+            lastWarning = null;
+            updateLink(); // the primary may have changed meanwhile
+            runHeartbeat(newLink, newHandler);
             return;
         }
-        if (made != null) {
-            made.close();
+        if (newLink != null) {
+            newLink.close();
         } else if (failure != null && Causes.find(failure, RedisCommandExecutionException.class) != null) {
-            warn(Causes.rootText(failure));
+            warn(Causes.rootMessage(failure));
         } else {
             log.debug("No connection to {}'s primary for values to be kept: {}", shard.name(), String.valueOf(failure));
         }
@@ -171,70 +173,70 @@ public final class TrackedLane implements TrackingPeriod.Shard {
 
     @GuardedBy("this")
     private void retryLater() {
-        shard.scheduler.later(shard.dialPause(RETRY, failures++), this::follow);
+        shard.scheduler.schedule(shard.reconnectDelayNanos(RECONNECT_BACKOFF, failures++), this::updateLink);
     }
 
-    private void tick(NodeLink of, TrackedTraffic its) {
-        if (!of.isDead()) {
-            its.beat(of);
-            shard.scheduler.later(trackers.beatNanos(), () -> tick(of, its));
+    private void runHeartbeat(NodeLink target, TrackedLinkHandler linkHandler) {
+        if (!target.isDead()) {
+            linkHandler.requestHeartbeat(target);
+            shard.scheduler.schedule(nearCaches.heartbeatNanos(), () -> runHeartbeat(target, linkHandler));
         }
     }
 
     /** Warns of a problem that the servers' operator can fix. Does not repeat the last warning. */
-    void warn(String why) {
-        if (!why.equals(refusal)) {
-            refusal = why;
-            log.warn("No values of shard {} are kept for now: {}", shard.name(), why);
+    void warn(String reason) {
+        if (!reason.equals(lastWarning)) {
+            lastWarning = reason;
+            log.warn("No values of shard {} are kept for now: {}", shard.name(), reason);
         }
     }
 
     /** Closes a link that cannot serve near caches. */
-    void unusable(NodeLink from, String why) {
-        log.debug("{} is left: {}", from, why);
-        from.close();
+    void closeUnusable(NodeLink source, String reason) {
+        log.debug("{} is left: {}", source, reason);
+        source.close();
     }
 
-    void silent(NodeLink from, long forNanos) {
-        boolean first;
+    void onUnresponsive(NodeLink source, long durationNanos) {
+        boolean wasUsable;
         synchronized (this) {
-            first = usable == from;
-            if (first) {
-                usable = null;
+            wasUsable = usableLink == source;
+            if (wasUsable) {
+                usableLink = null;
             }
         }
-        if (first) {
-            shard.suspect(from.address, "no answer for " + Durations.text(forNanos));
+        if (wasUsable) {
+            shard.requestProbe(source.address, "no answer for " + Durations.format(durationNanos));
         }
-        if (forNanos > ShardContext.HALF_OPEN_AFTER && shard.answersProbes(from.address)) {
-            from.close();
-        }
-    }
-
-    synchronized void answering(NodeLink from) {
-        if (link == from && !from.isDead()) {
-            usable = from;
+        if (durationNanos > ShardContext.HALF_OPEN_AFTER_NANOS && shard.isReachable(source.address)) {
+            source.close();
         }
     }
 
-    void lost(NodeLink from, TrackedTraffic its) {
-        its.end();
+    synchronized void onResponsive(NodeLink source) {
+        if (link == source && !source.isDead()) {
+            usableLink = source;
+        }
+    }
+
+    void onLinkLost(NodeLink source, TrackedLinkHandler linkHandler) {
+        linkHandler.endTracking();
         synchronized (this) {
-            if (link != from) {
+            if (link != source) {
                 return;
             }
-            usable = null;
+            usableLink = null;
             link = null;
-            traffic = null;
+            handler = null;
             retryLater();
         }
     }
 
-    /** Sends the read through the usual lanes. Its value is not kept, since no invalidation would come for it. */
-    void elsewhere(Call call) {
+    /** Routes the read normally. Its value is not cached, since no invalidation would come for it. */
+    void resubmitUncached(Call call) {
         if (!call.isDone()) {
-            call.keep = null;
-            owner.again(call);
+            call.cacheFill = null;
+            owner.resubmit(call);
         }
     }
 
@@ -242,6 +244,6 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         synchronized (this) {
             closed = true;
         }
-        follow();
+        updateLink();
     }
 }

@@ -1,5 +1,6 @@
 /**
- * The lane on which a primary sends invalidations to near caches. Knows nothing of the cached values. Begin at {@code TrackedLane}.
+ * The {@code CLIENT TRACKING} connections on which primaries send invalidations to near (in-process) caches. Holds no cached values. Start
+ * at {@code TrackedLane}.
  */
 @NullMarked
 package dev.lockstep.client.internal.near;

@@ -6,7 +6,7 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Freshness;
 import dev.lockstep.client.internal.command.CommandTraits;
-import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.lettuce.WatchedCommand;
 import io.lettuce.core.protocol.RedisCommand;
 import java.util.ArrayDeque;
@@ -19,10 +19,11 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds back the calls of one connection or batch that would otherwise overtake an earlier one. Thread-safe.
+ * Delays the calls of one logical connection or batch that would otherwise overtake an earlier one. Thread-safe.
  *
- * <p>Calls keep their order only within a lane. So a call of a pipeline waits until the calls in another lane have ended. While a
- * server is asked which lane a call needs, later calls wait too, except for other threads' reads from replicas.
+ * <p>Calls keep their order only within a lane: the replica connections, the primary connection, or a blocking connection. So a pipelined
+ * call waits until the calls in another lane have completed. While {@code COMMAND INFO} determines the lane of an unknown command, later
+ * calls wait too, except for other threads' replica reads.
  */
 final class CallQueue {
 
@@ -37,23 +38,23 @@ final class CallQueue {
     private final Executor executor;
 
     @GuardedBy("this")
-    private final Queue<Turn> waiting = new ArrayDeque<>();
+    private final Queue<Entry> waiting = new ArrayDeque<>();
 
     @GuardedBy("this")
-    private final Set<Turn> blocked = new HashSet<>();
+    private final Set<Entry> blockingInFlight = new HashSet<>();
 
     /** How many calls of a pipeline are under way, all in {@link #lane}. */
     @GuardedBy("this")
-    private int running;
+    private int pipelinedInFlight;
 
     @GuardedBy("this")
     private Lane lane = Lane.PRIMARY;
 
     @GuardedBy("this")
-    private boolean releasing;
+    private boolean draining;
 
     @GuardedBy("this")
-    private @Nullable Thread lastReleasedThread;
+    private @Nullable Thread lastDrainedThread;
 
     /** Written under the lock. False only while nothing waits and no call of a pipeline runs. */
     private volatile boolean busy;
@@ -64,193 +65,197 @@ final class CallQueue {
         this.executor = executor;
     }
 
-    /** Sends the command over the path, now or at its turn. */
-    void add(CommandPath path, RedisCommand<?, ?, ?> command, Request request, boolean pipelined) {
-        CommandTraits listed = CommandTraits.of(command);
-        CompletableFuture<?> discovery = path.pendingDiscovery(command, request);
-        if (!busy && !pipelined && discovery == null && listed.isKnown() && !listed.blocks(request)) {
-            path.dispatchOrFail(command, request, listed);
+    /** Dispatches the command now, or queues it until it can overtake no other. */
+    void add(CallDispatcher dispatcher, RedisCommand<?, ?, ?> command, EncodedRequest request, boolean pipelined) {
+        CommandTraits staticTraits = CommandTraits.of(command);
+        CompletableFuture<?> discovery = dispatcher.pendingDiscovery(command, request);
+        if (!busy && !pipelined && discovery == null && staticTraits.isKnown() && !staticTraits.blocks(request)) {
+            dispatcher.dispatchOrFail(command, request, staticTraits);
             return;
         }
-        CompletableFuture<CommandTraits> traits = listed.isKnown()
-                ? CompletableFuture.completedFuture(listed)
+        CompletableFuture<CommandTraits> traits = staticTraits.isKnown()
+                ? CompletableFuture.completedFuture(staticTraits)
                 : lookup.traitsOf(command.getType(), request);
         if (discovery != null) {
             traits = traits.thenCombine(discovery, (known, done) -> known);
         }
-        Turn turn = new Turn(path, command, request, traits, pipelined);
-        if (startsAtOnce(turn)) {
-            turn.send();
+        Entry entry = new Entry(dispatcher, command, request, traits, pipelined);
+        if (tryStart(entry)) {
+            entry.send();
             return;
         }
-        turn.held = path.hold(turn.command, request, listed);
+        entry.timeoutCall = dispatcher.startTimeout(entry.command, request, staticTraits);
         synchronized (this) {
-            waiting.add(turn);
+            waiting.add(entry);
             busy = true;
         }
         if (!traits.isDone()) {
-            traits.thenRun(this::wake);
+            traits.thenRun(this::scheduleDrain);
         }
-        wake();
+        scheduleDrain();
     }
 
     /** Fails the calls that wait here or block in a server, since an application stops a consumer by closing its connection. */
-    void close(CommandPath path) {
-        List<Turn> unsent;
-        List<Turn> sent;
+    void close(CallDispatcher dispatcher) {
+        List<Entry> unsent;
+        List<Entry> sent;
         synchronized (this) {
             unsent = List.copyOf(waiting);
-            sent = List.copyOf(blocked);
+            sent = List.copyOf(blockingInFlight);
             waiting.clear();
         }
-        unsent.forEach(turn -> turn.command.completeExceptionally(closed(turn.command)));
-        sent.forEach(turn -> turn.command.completeExceptionally(new OutcomeUnknownException(turn.command.getType()
+        unsent.forEach(entry -> entry.command.completeExceptionally(closedException(entry.command)));
+        sent.forEach(entry -> entry.command.completeExceptionally(new OutcomeUnknownException(entry.command.getType()
                 + " was not answered before its connection was closed. It may have been executed")));
         if (!sent.isEmpty()) {
-            path.dropEndedBlockingCalls();
+            dispatcher.dropEndedBlockingCalls();
         }
     }
 
-    static NotSentException closed(RedisCommand<?, ?, ?> command) {
+    static NotSentException closedException(RedisCommand<?, ?, ?> command) {
         return new NotSentException("Connection is closed, so " + command.getType()
                 + " was not sent. Take another one from View.connection()");
     }
 
-    private synchronized boolean startsAtOnce(Turn turn) {
-        boolean now = mayStart(turn) && ((waiting.isEmpty() && !releasing) || mayOvertake(turn));
-        if (now) {
-            start(turn);
+    private synchronized boolean tryStart(Entry entry) {
+        boolean canStart = mayStart(entry) && ((waiting.isEmpty() && !draining) || mayOvertake(entry));
+        if (canStart) {
+            start(entry);
         }
-        return now;
+        return canStart;
     }
 
-    /** A look-up needs a primary, so it can last for a whole failover. */
+    /** Lets other threads' replica reads pass, since a command lookup needs a primary, and so can last for a whole failover. */
     @GuardedBy("this")
-    private boolean mayOvertake(Turn turn) {
-        return !turn.pipelined
-                && turn.isForReplicas()
-                && !(releasing && turn.thread.equals(lastReleasedThread))
+    private boolean mayOvertake(Entry entry) {
+        return !entry.pipelined
+                && entry.isForReplicas()
+                && !(draining && entry.thread.equals(lastDrainedThread))
                 && waiting.stream()
-                        .noneMatch(other -> !other.ended && (other.pipelined || other.thread.equals(turn.thread)));
+                        .noneMatch(other -> !other.ended && (other.pipelined || other.thread.equals(entry.thread)));
     }
 
     @GuardedBy("this")
-    private boolean mayStart(Turn turn) {
-        return turn.traits.isDone() && (running == 0 || (lane != Lane.BLOCKING && laneOf(turn) == lane));
+    private boolean mayStart(Entry entry) {
+        return entry.traits.isDone() && (pipelinedInFlight == 0 || (lane != Lane.BLOCKING && laneOf(entry) == lane));
     }
 
     /** A read follows earlier calls to the primary, so that alternating reads and writes do not need a round trip each. */
     @GuardedBy("this")
-    private Lane laneOf(Turn turn) {
-        if (turn.traits.join().blocks(turn.request)) {
+    private Lane laneOf(Entry entry) {
+        if (entry.traits.join().blocks(entry.request)) {
             return Lane.BLOCKING;
         }
-        return turn.isForReplicas() && (running == 0 || lane == Lane.REPLICAS) ? Lane.REPLICAS : Lane.PRIMARY;
+        return entry.isForReplicas() && (pipelinedInFlight == 0 || lane == Lane.REPLICAS)
+                ? Lane.REPLICAS
+                : Lane.PRIMARY;
     }
 
     @GuardedBy("this")
-    private void start(Turn turn) {
-        if (laneOf(turn) == Lane.BLOCKING) {
-            blocked.add(turn);
+    private void start(Entry entry) {
+        if (laneOf(entry) == Lane.BLOCKING) {
+            blockingInFlight.add(entry);
         }
-        if (turn.pipelined) {
-            lane = laneOf(turn);
-            turn.runs = true;
-            running++;
+        if (entry.pipelined) {
+            lane = laneOf(entry);
+            entry.inFlight = true;
+            pipelinedInFlight++;
             busy = true;
-            if (lane == Lane.PRIMARY && turn.traits.join().isRead()) {
-                turn.path = turn.path.with(turn.path.policy().reading(Freshness.PRIMARY));
+            if (lane == Lane.PRIMARY && entry.traits.join().isRead()) {
+                entry.dispatcher =
+                        entry.dispatcher.withPolicy(entry.dispatcher.policy().withFreshness(Freshness.PRIMARY));
             }
         }
     }
 
-    private void wake() {
+    private void scheduleDrain() {
         synchronized (this) {
-            if (releasing || !keepsReleasing()) {
+            if (draining || !updateDraining()) {
                 return;
             }
         }
-        executor.execute(this::release);
+        executor.execute(this::drain);
     }
 
+    /** Drops completed entries from the head, and returns whether the next entry can start. */
     @GuardedBy("this")
-    private boolean keepsReleasing() {
+    private boolean updateDraining() {
         while (!waiting.isEmpty() && waiting.element().ended) {
             waiting.remove();
         }
-        releasing = !waiting.isEmpty() && mayStart(waiting.element());
-        busy = running > 0 || !waiting.isEmpty();
-        return releasing;
+        draining = !waiting.isEmpty() && mayStart(waiting.element());
+        busy = pipelinedInFlight > 0 || !waiting.isEmpty();
+        return draining;
     }
 
-    private void release() {
-        for (Turn turn = next(); turn != null; turn = next()) {
-            turn.send();
+    private void drain() {
+        for (Entry entry = startNext(); entry != null; entry = startNext()) {
+            entry.send();
         }
     }
 
-    private synchronized @Nullable Turn next() {
-        if (!keepsReleasing()) {
+    private synchronized @Nullable Entry startNext() {
+        if (!updateDraining()) {
             return null;
         }
-        Turn turn = waiting.remove();
-        lastReleasedThread = turn.thread;
-        start(turn);
-        return turn;
+        Entry entry = waiting.remove();
+        lastDrainedThread = entry.thread;
+        start(entry);
+        return entry;
     }
 
-    /** The place of one command in the queue. */
-    private final class Turn {
+    /** One queued command. */
+    private final class Entry {
 
         final RedisCommand<?, ?, ?> command;
-        final Request request;
+        final EncodedRequest request;
         final CompletableFuture<CommandTraits> traits;
         final boolean pipelined;
         final Thread thread = Thread.currentThread();
-        CommandPath path;
+        CallDispatcher dispatcher;
 
         /** Keeps the command's deadline while it waits; null if it never waited. */
         @Nullable
-        Call held;
+        Call timeoutCall;
 
         // Under the lock of the queue.
-        boolean runs;
+        boolean inFlight;
         boolean ended;
 
-        Turn(
-                CommandPath path,
+        Entry(
+                CallDispatcher dispatcher,
                 RedisCommand<?, ?, ?> command,
-                Request request,
+                EncodedRequest request,
                 CompletableFuture<CommandTraits> traits,
                 boolean pipelined) {
-            this.command = new WatchedCommand<>(command, this::end);
+            this.command = new WatchedCommand<>(command, this::onCompleted);
 
-            this.path = path;
+            this.dispatcher = dispatcher;
             this.request = request;
             this.traits = traits;
             this.pipelined = pipelined;
         }
 
         boolean isForReplicas() {
-            return path.isForReplicas(traits.join());
+            return dispatcher.isForReplicas(traits.join());
         }
 
         void send() {
-            if (held == null) {
-                path.dispatchOrFail(command, request, traits.join());
-            } else if (!path.release(held, traits.join(), command)) {
-                end();
+            if (timeoutCall == null) {
+                dispatcher.dispatchOrFail(command, request, traits.join());
+            } else if (!dispatcher.dispatchQueued(timeoutCall, traits.join(), command)) {
+                onCompleted();
             }
         }
 
-        private void end() {
+        private void onCompleted() {
             synchronized (CallQueue.this) {
-                running -= runs ? 1 : 0;
-                runs = false;
+                pipelinedInFlight -= inFlight ? 1 : 0;
+                inFlight = false;
                 ended = true;
-                blocked.remove(this);
+                blockingInFlight.remove(this);
             }
-            wake();
+            scheduleDrain();
         }
     }
 }

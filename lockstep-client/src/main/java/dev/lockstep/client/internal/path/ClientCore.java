@@ -3,16 +3,16 @@ package dev.lockstep.client.internal.path;
 import dev.lockstep.client.OnRollback;
 import dev.lockstep.client.RepairPolicy;
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.call.Confirmation;
-import dev.lockstep.client.internal.call.Deadlines;
+import dev.lockstep.client.internal.call.CallPolicy;
+import dev.lockstep.client.internal.call.DeadlineSweeper;
+import dev.lockstep.client.internal.call.DurabilityRequirement;
 import dev.lockstep.client.internal.call.Freshness;
-import dev.lockstep.client.internal.call.Policy;
 import dev.lockstep.client.internal.command.CommandTraits;
-import dev.lockstep.client.internal.command.OwnCommand;
-import dev.lockstep.client.internal.command.Request;
-import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.command.EncodedRequest;
+import dev.lockstep.client.internal.command.InternalCommands;
+import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.replica.ReplicaPreference;
-import dev.lockstep.client.internal.route.Routes;
+import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.route.WaitingThreadLimit;
 import dev.lockstep.client.internal.runtime.CallTimeout;
@@ -32,56 +32,68 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** A client without the things that it must close: the routes, the deadlines, and the paths that lead to them. Thread-safe. */
+/**
+ * The components that all views of one client share: the routing table, the timeouts and the default policy. Creates their dispatchers.
+ * Threads and sockets are owned by {@code ClientRuntime}. Thread-safe.
+ */
 public final class ClientCore {
 
     private static final ClientOptions FACADE_OPTIONS = ClientOptions.create();
 
     public final Environment environment;
-    public final Routes routes;
-    public final Deadlines deadlines;
+    public final RoutingTable routes;
+    public final DeadlineSweeper deadlines;
     public final CallTimeout timeout;
     final KeyTimeouts keyTimeouts;
 
     /** The policy of the client's view {@code primary()}. All other policies are made from it. */
-    public final Policy policy;
+    public final CallPolicy policy;
 
     public final CommandLookup commandLookup;
 
-    /** @param floors those of the client's own views */
+    /** @param floors the replication positions seen by the views without an explicit session */
     public ClientCore(
             Environment environment,
             Limits limits,
             ReplicaPreference replicaPreference,
             Map<String, Duration> keyTimeouts,
             OnRollback onRollback,
-            Floors floors) {
+            SessionFloors floors) {
         this.environment = environment;
 
-        this.routes = new Routes(environment, limits, replicaPreference, this::dispatchInCluster);
-        this.deadlines = new Deadlines(
+        this.routes = new RoutingTable(environment, limits, replicaPreference, this::dispatchInCluster);
+        this.deadlines = new DeadlineSweeper(
                 environment.scheduler(),
-                routes::sweep,
+                routes::removeCompleted,
                 limits.maxWaitingThreads() == Limits.UNLIMITED
                         ? null
                         : new WaitingThreadLimit(routes, limits.maxWaitingThreads()));
         this.keyTimeouts = new KeyTimeouts(keyTimeouts);
         this.timeout = new CallTimeout(environment, limits.waitForFailover());
-        this.policy = new Policy(
-                Freshness.PRIMARY, false, timeout::nanos, Confirmation.NONE, RepairPolicy.REPORT, onRollback, floors);
-        this.commandLookup = new CommandLookup(path(policy.onRollback(OnRollback.REPORT), StringCodec.UTF8));
+        this.policy = new CallPolicy(
+                Freshness.PRIMARY,
+                false,
+                timeout::nanos,
+                DurabilityRequirement.NONE,
+                RepairPolicy.REPORT,
+                onRollback,
+                floors);
+        this.commandLookup =
+                new CommandLookup(newDispatcher(policy.withOnRollback(OnRollback.REPORT), StringCodec.UTF8));
     }
 
-    private void dispatchInCluster(Call early) {
-        new CommandPath(this, early.policy, early.decodesSafely, null).dispatchInCluster(early);
+    /** Dispatches a call again that was made before the server turned out to be a cluster node. */
+    private void dispatchInCluster(Call preClusterCall) {
+        new CallDispatcher(this, preClusterCall.policy, preClusterCall.decodesSafely, null)
+                .dispatchInCluster(preClusterCall);
     }
 
-    public long now() {
-        return environment.scheduler().now();
+    public long nowNanos() {
+        return environment.scheduler().nowNanos();
     }
 
-    public CommandPath path(Policy chosen, RedisCodec<?, ?> codec) {
-        return new CommandPath(this, chosen, codec);
+    public CallDispatcher newDispatcher(CallPolicy callPolicy, RedisCodec<?, ?> codec) {
+        return new CallDispatcher(this, callPolicy, codec);
     }
 
     public CallQueue newQueue() {
@@ -89,18 +101,18 @@ public final class ClientCore {
     }
 
     /** Lettuce's typed API over a dispatcher. */
-    public <K, V> Facade<K, V> facade(Dispatcher dispatcher, RedisCodec<K, V> codec, Policy chosen) {
+    public <K, V> Facade<K, V> newFacade(Dispatcher dispatcher, RedisCodec<K, V> codec, CallPolicy callPolicy) {
         return Facade.over(
                 dispatcher,
                 codec,
-                () -> Duration.ofNanos(chosen.timeoutNanos()),
+                () -> Duration.ofNanos(callPolicy.timeoutNanos()),
                 FACADE_OPTIONS,
                 environment.resources());
     }
 
     /** The slot of a key; -1 without a Redis Cluster. */
     public <K> int slotOf(RedisCodec<K, ?> codec, K key) {
-        if (!routes.sharded()) {
+        if (!routes.isCluster()) {
             return -1;
         }
         ByteBuffer encoded = codec.encodeKey(key);
@@ -116,17 +128,17 @@ public final class ClientCore {
      * @param shard the shard that the thread waits for; null for the owner of the slot
      */
     CompletableFuture<?> registerWaitingThread(int slot, @Nullable ShardRoute shard) {
-        var command = new AsyncCommand<>(OwnCommand.text(CommandType.MULTI));
+        var command = new AsyncCommand<>(InternalCommands.text(CommandType.MULTI));
         if (deadlines.hasLimiter()) {
             Call call = new Call(
                     command,
-                    Request.of(command),
+                    EncodedRequest.of(command),
                     CommandTraits.of(command),
                     slot,
-                    policy.within(Duration.ofDays(1)),
-                    now());
+                    policy.withTimeout(Duration.ofDays(1)),
+                    nowNanos());
             if (shard != null) {
-                call.goesTo(shard);
+                call.setDestination(shard);
             }
             deadlines.add(call);
         }

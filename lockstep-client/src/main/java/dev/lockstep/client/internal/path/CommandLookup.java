@@ -3,7 +3,7 @@ package dev.lockstep.client.internal.path;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.CommandTraits;
-import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.ArrayOutput;
@@ -68,8 +68,8 @@ public final class CommandLookup {
                     : "blocking".equals(info) || "@blocking".equals(info);
         }
 
-        CommandTraits traits(Request request) {
-            List<String> arguments = readOnlySubcommands.isEmpty() ? List.of() : request.texts();
+        CommandTraits traits(EncodedRequest request) {
+            List<String> arguments = readOnlySubcommands.isEmpty() ? List.of() : request.argumentStrings();
             boolean subcommandReads = !arguments.isEmpty()
                     && readOnlySubcommands.contains(arguments.get(0).toUpperCase(Locale.ROOT));
             return CommandTraits.ofFlags(readOnly || subcommandReads, blocking);
@@ -82,17 +82,20 @@ public final class CommandLookup {
         }
     }
 
-    private final CommandPath primary;
+    private final CallDispatcher primaryDispatcher;
     private final Map<String, Flags> cache = new ConcurrentHashMap<>();
     private final Map<String, CompletableFuture<Flags>> inFlight = new ConcurrentHashMap<>();
 
-    CommandLookup(CommandPath primary) {
-        this.primary = primary;
+    CommandLookup(CallDispatcher primaryDispatcher) {
+        this.primaryDispatcher = primaryDispatcher;
     }
 
     /** Asks any primary. Concurrent callers share one request. Never fails. */
-    CompletableFuture<CommandTraits> traitsOf(ProtocolKeyword type, Request request) {
-        return flagsOf(type, inFlight, info -> primary.dispatchOrFail(info, Request.of(info), CommandTraits.of(info)))
+    CompletableFuture<CommandTraits> traitsOf(ProtocolKeyword type, EncodedRequest request) {
+        return flagsOf(
+                        type,
+                        inFlight,
+                        info -> primaryDispatcher.dispatchOrFail(info, EncodedRequest.of(info), CommandTraits.of(info)))
                 .thenApply(flags -> flags.traits(request));
     }
 
@@ -102,8 +105,10 @@ public final class CommandLookup {
             flagsOf(
                             call.command.getType(),
                             new ConcurrentHashMap<>(),
-                            info -> primary.submit(
-                                    primary.call(info, Request.of(info), CommandTraits.of(info), call.slot), null))
+                            info -> primaryDispatcher.submit(
+                                    primaryDispatcher.newCall(
+                                            info, EncodedRequest.of(info), CommandTraits.of(info), call.slot),
+                                    null))
                     .thenAccept(flags -> flags.applyTo(call));
         }
     }
@@ -135,7 +140,7 @@ public final class CommandLookup {
                 new CommandArgs<>(StringCodec.UTF8).add("INFO").add(name)));
         info.whenComplete((reply, failure) -> {
             Flags flags = Flags.parse(reply);
-            if (failure == null || isLasting(failure)) {
+            if (failure == null || isPermanent(failure)) {
                 cache.put(name, flags);
             }
             pending.remove(name);
@@ -145,7 +150,7 @@ public final class CommandLookup {
         return result;
     }
 
-    private static boolean isLasting(Throwable failure) {
+    private static boolean isPermanent(Throwable failure) {
         return failure instanceof RedisCommandExecutionException
                 && String.valueOf(failure.getMessage()).matches("(?s)(NOPERM|ERR) .*");
     }

@@ -19,30 +19,33 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** One request for an {@link ExclusiveLink} to the primary of a slot. It retries until its deadline, one attempt at a time. */
+/**
+ * Acquires an {@link ExclusiveLink} (a dedicated connection, as transactions need) to the primary of a slot. Each instance serves one
+ * request, and retries until its deadline, one attempt at a time.
+ */
 final class ExclusiveConnector {
 
     /**
      * A link for one caller.
      *
-     * @param idleSince null if the link is new
+     * @param idleSinceNanos null if the link is new
      */
     record BorrowedLink(
-            ExclusiveLink link, int slot, @Nullable Long idleSince) {}
+            ExclusiveLink link, int slot, @Nullable Long idleSinceNanos) {}
 
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
     private static final long WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
-    private static final Backoff MISSES = new Backoff(1, 100, TimeUnit.MILLISECONDS);
-    private static final Backoff FAILURES = new Backoff(2, 500, TimeUnit.MILLISECONDS);
+    private static final Backoff WRONG_SERVER_BACKOFF = new Backoff(1, 100, TimeUnit.MILLISECONDS);
+    private static final Backoff FAILURE_BACKOFF = new Backoff(2, 500, TimeUnit.MILLISECONDS);
 
     private final ClientCore core;
     private final IntSupplier slotOfKeys;
     private final boolean mayReuse;
     private final long timeoutNanos;
-    private final long deadline;
+    private final long deadlineNanos;
     private final CompletableFuture<BorrowedLink> result = new CompletableFuture<>();
     private volatile @Nullable String lastFailure;
-    private int misses;
+    private int wrongServerCount;
     private int failures;
 
     private ExclusiveConnector(ClientCore core, IntSupplier slotOfKeys, boolean mayReuse, long timeoutNanos) {
@@ -50,13 +53,14 @@ final class ExclusiveConnector {
         this.slotOfKeys = slotOfKeys;
         this.mayReuse = mayReuse;
         this.timeoutNanos = timeoutNanos;
-        this.deadline = core.now() + timeoutNanos;
+        this.deadlineNanos = core.nowNanos() + timeoutNanos;
     }
 
     /** Opens a new link for a call that waits, whose exception then names the cause. Cancelling the future ends the attempts. */
-    static CompletableFuture<BorrowedLink> connect(ClientCore core, int slot, Call waiting) {
-        ExclusiveConnector connector = new ExclusiveConnector(core, () -> slot, false, waiting.deadline - core.now());
-        waiting.waitReason = connector::waitReason;
+    static CompletableFuture<BorrowedLink> connect(ClientCore core, int slot, Call threadLimitRejection) {
+        ExclusiveConnector connector =
+                new ExclusiveConnector(core, () -> slot, false, threadLimitRejection.deadlineNanos - core.nowNanos());
+        threadLimitRejection.waitReason = connector::waitReason;
         connector.attempt();
         return connector.result;
     }
@@ -82,34 +86,36 @@ final class ExclusiveConnector {
     /** Checks the deadline itself, since the event loop may be blocked or gone. */
     private void await() {
         boolean interrupted = false;
-        CompletableFuture<?> waiting = core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), null);
+        CompletableFuture<?> threadLimitRejection =
+                core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), null);
         try {
-            while (!hasEnded()) {
+            while (!checkDone()) {
                 interrupted |= Thread.interrupted();
-                if (waiting.isDone()) {
+                if (threadLimitRejection.isDone()) {
                     result.completeExceptionally(new NoPrimaryException(
                             "No exclusive connection was opened: there was no primary, and the limit of"
                                     + " waiting threads was reached (maxWaitingThreads)"));
                 }
                 core.environment
                         .scheduler()
-                        .await(result, Math.min(WAIT_NANOS, Math.max(POLL_NANOS, deadline - core.now())));
+                        .await(result, Math.min(WAIT_NANOS, Math.max(POLL_NANOS, deadlineNanos - core.nowNanos())));
             }
         } finally {
-            waiting.cancel(false);
+            threadLimitRejection.cancel(false);
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }
         }
     }
 
-    private boolean hasEnded() {
+    /** Fails the request if the client is closed or the deadline has passed. Returns whether it is complete. */
+    private boolean checkDone() {
         if (core.routes.isClosed()) {
             result.completeExceptionally(
                     new NotSentException("No exclusive connection was opened: this Lockstep is closed"));
-        } else if (core.now() - deadline > 0) {
-            result.completeExceptionally(new NoPrimaryException(
-                    "No exclusive connection was opened within " + Durations.text(timeoutNanos) + ": " + waitReason()));
+        } else if (core.nowNanos() - deadlineNanos > 0) {
+            result.completeExceptionally(new NoPrimaryException("No exclusive connection was opened within "
+                    + Durations.format(timeoutNanos) + ": " + waitReason()));
         }
         return result.isDone();
     }
@@ -121,37 +127,37 @@ final class ExclusiveConnector {
         }
         int slot = slotOfKeys.getAsInt();
         ShardRoute shard = core.routes.owner(slot);
-        return (shard == null ? core.routes.destination(Math.max(0, slot)) : shard).trouble();
+        return (shard == null ? core.routes.destination(Math.max(0, slot)) : shard).waitReason();
     }
 
     private void attempt() {
-        if (hasEnded()) {
+        if (checkDone()) {
             return;
         }
         int slot = slotOfKeys.getAsInt();
         ShardRoute shard = core.routes.owner(slot);
-        NodeAddress primary = shard == null ? null : shard.primary.address();
+        NodeAddress primary = shard == null ? null : shard.primary.openAddress();
         if (shard == null || primary == null) {
             retryIn(POLL_NANOS);
             return;
         }
         loginId()
-                .thenCompose(loginId -> reuse(shard, slot, loginId)
+                .thenCompose(loginId -> tryReuse(shard, slot, loginId)
                         ? CompletableFuture.<Void>completedFuture(null)
                         : shard.context
                                 .opener
                                 .connect(primary)
-                                .thenAccept(greeted -> admit(greeted, shard, slot, loginId)))
+                                .thenAccept(handshake -> onConnected(handshake, shard, slot, loginId)))
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
-                        lastFailure = "the last connection to " + primary + " failed: " + Causes.rootText(failure);
-                        shard.context.suspect(primary, "no exclusive connection");
-                        retryIn(FAILURES.nanos(failures++));
+                        lastFailure = "the last connection to " + primary + " failed: " + Causes.rootMessage(failure);
+                        shard.context.requestProbe(primary, "no exclusive connection");
+                        retryIn(FAILURE_BACKOFF.delayNanos(failures++));
                     }
                 });
     }
 
-    /** A provider of credentials may change the user, or give tokens whose connections expire with them. */
+    /** Fingerprints the current credentials, since a provider may change the user, or issue tokens whose connections expire with them. */
     private CompletableFuture<String> loginId() {
         Deployment deployment = core.environment.deployment();
         return deployment.password() != null
@@ -162,33 +168,33 @@ final class ExclusiveConnector {
                                 credentials.getUsername() + ":" + Arrays.hashCode(credentials.getPassword()));
     }
 
-    private boolean reuse(ShardRoute shard, int slot, String loginId) {
+    private boolean tryReuse(ShardRoute shard, int slot, String loginId) {
         IdlePool.Idle<ExclusiveLink> idle = mayReuse
                 ? shard.idleExclusives.poll(link -> link.isOpen()
                         && link.loginId.equals(loginId)
-                        && shard.primary.isOpenTo(link.identity.process()))
+                        && shard.primary.isOpenTo(link.identity.serverId()))
                 : null;
         if (idle != null) {
-            complete(new BorrowedLink(idle.connection(), slot, idle.since()));
+            complete(new BorrowedLink(idle.connection(), slot, idle.idleSinceNanos()));
         }
         return idle != null;
     }
 
-    private void admit(LinkOpener.Greeted greeted, ShardRoute shard, int slot, String loginId) {
-        String process = shard.primary.admit(greeted.landing());
-        if (process == null) {
-            shard.context.opener.leave(greeted);
+    private void onConnected(LinkOpener.Handshake handshake, ShardRoute shard, int slot, String loginId) {
+        String serverId = shard.primary.verifyServer(handshake.reachedServer());
+        if (serverId == null) {
+            shard.context.opener.closeLater(handshake);
             lastFailure = "new connections did not reach the present primary";
-            retryIn(MISSES.nanos(++misses / 2));
+            retryIn(WRONG_SERVER_BACKOFF.delayNanos(++wrongServerCount / 2));
         } else {
-            complete(new BorrowedLink(new ExclusiveLink(shard, greeted, process, loginId), slot, null));
+            complete(new BorrowedLink(new ExclusiveLink(shard, handshake, serverId, loginId), slot, null));
         }
     }
 
     /** The link is registered with its shard by now, and so learns of every later change of the primary. */
     private void complete(BorrowedLink borrowed) {
         ExclusiveLink link = borrowed.link;
-        if (!link.identity.process().equals(link.shard.primary.process())
+        if (!link.identity.serverId().equals(link.shard.primary.serverId())
                 || borrowed.slot != slotOfKeys.getAsInt()
                 || !result.complete(borrowed)) {
             link.close();
@@ -196,7 +202,7 @@ final class ExclusiveConnector {
         }
     }
 
-    private void retryIn(long nanos) {
-        core.environment.scheduler().later(nanos, this::attempt);
+    private void retryIn(long delayNanos) {
+        core.environment.scheduler().schedule(delayNanos, this::attempt);
     }
 }

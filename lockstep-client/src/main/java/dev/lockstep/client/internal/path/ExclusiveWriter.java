@@ -1,7 +1,7 @@
 package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.link.WriteBatch;
 import dev.lockstep.client.internal.route.ExclusiveLink;
 import dev.lockstep.topology.Role;
@@ -22,7 +22,10 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the calls of one exclusive connection in order, and replaces a reused link that turns out to be unusable. */
+/**
+ * Writes the calls of one exclusive (single-caller) connection in order. Validates a link (socket) taken from the idle pool, and
+ * transparently replaces it if it is unusable.
+ */
 final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     /* An idle link may have died, or its server may have been demoted. So a probe precedes the first call. MULTI and WATCH travel with the
@@ -35,7 +38,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         Call call();
 
         /** A command whose reply on this link goes to the call. */
-        RedisCommand<?, ?, ?> attempt(ExclusiveLink link);
+        RedisCommand<?, ?, ?> newAttempt(ExclusiveLink link);
 
         /** Marks the call as sent, and passes on the commands to write for it. */
         void send(ExclusiveLink link, Consumer<RedisCommand<?, ?, ?>> batch);
@@ -43,25 +46,25 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     private static final int MAX_LINGERING_BYTES = 8 << 10;
 
-    private static final long RECENT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long RECENT_USE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final ClientCore core;
     private final ExclusiveConnector.BorrowedLink borrowed;
-    private final Runnable onLoss;
+    private final Runnable failPendingCalls;
     private final BooleanSupplier isIdle;
     private final Queue<Outgoing> outbox = new ConcurrentLinkedQueue<>();
-    private final AtomicBoolean scheduled = new AtomicBoolean();
+    private final AtomicBoolean drainScheduled = new AtomicBoolean();
     private volatile ExclusiveLink link;
 
     /** Once true, the link is never replaced. */
-    private volatile boolean accepted;
+    private volatile boolean validated;
 
     private volatile boolean hasExec;
     private volatile boolean demoted;
     private volatile boolean closed;
 
     /** The reused link, once its replies no longer count. */
-    private volatile @Nullable ExclusiveLink rejected;
+    private volatile @Nullable ExclusiveLink rejectedLink;
 
     private volatile @Nullable CompletableFuture<?> replacement;
 
@@ -70,21 +73,24 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     // Confined to the event loop of the present link.
     private final List<Outgoing> speculative = new ArrayList<>(1);
-    private @Nullable Long probedAt;
-    private boolean usedLately;
+    private @Nullable Long probedAtNanos;
+    private boolean usedSinceKeepAlive;
 
     /**
-     * @param onLoss fails the open calls; may run more than once
+     * @param failPendingCalls fails the open calls; may run more than once
      * @param isIdle whether no call and no transaction is open
      */
     ExclusiveWriter(
-            ClientCore core, ExclusiveConnector.BorrowedLink borrowed, Runnable onLoss, BooleanSupplier isIdle) {
+            ClientCore core,
+            ExclusiveConnector.BorrowedLink borrowed,
+            Runnable failPendingCalls,
+            BooleanSupplier isIdle) {
         this.core = core;
         this.borrowed = borrowed;
-        this.onLoss = onLoss;
+        this.failPendingCalls = failPendingCalls;
         this.isIdle = isIdle;
         this.link = borrowed.link();
-        this.accepted = borrowed.idleSince() == null;
+        this.validated = borrowed.idleSinceNanos() == null;
         link.lendTo(this);
     }
 
@@ -93,7 +99,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     }
 
     boolean isOpen() {
-        return !closed && (!accepted || link.isOpen());
+        return !closed && (!validated || link.isOpen());
     }
 
     /** Whether the probe has found a replica, after a transaction was written behind it. */
@@ -102,7 +108,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
     }
 
     boolean isRejected(ExclusiveLink other) {
-        return other == rejected;
+        return other == rejectedLink;
     }
 
     /** @param mayLinger whether nobody waits for its reply before a later call's, so that it may be written with that call */
@@ -116,19 +122,19 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
             link.startTimer();
         } else {
             lingeringBytes = 0;
-            wake();
+            scheduleDrain();
         }
     }
 
-    private void wake() {
-        if (!scheduled.get() && scheduled.compareAndSet(false, true)) {
+    private void scheduleDrain() {
+        if (!drainScheduled.get() && drainScheduled.compareAndSet(false, true)) {
             ExclusiveLink target = link;
             target.execute(() -> {
-                scheduled.set(false);
+                drainScheduled.set(false);
                 if (target == link) {
                     drain(target);
                 } else {
-                    wake();
+                    scheduleDrain();
                 }
             });
         }
@@ -139,12 +145,12 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
             onLoss(target);
             return;
         }
-        usedLately = true;
+        usedSinceKeepAlive = true;
         WriteBatch batch = new WriteBatch(target.connection);
-        if (!accepted) {
+        if (!validated) {
             validate(target, batch);
         }
-        while (accepted && !closed && !outbox.isEmpty()) {
+        while (validated && !closed && !outbox.isEmpty()) {
             Outgoing next = outbox.remove();
             next.send(target, command -> batch.add(command, next.call().request.length()));
         }
@@ -153,22 +159,22 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
 
     private void validate(ExclusiveLink target, WriteBatch batch) {
         if (target != borrowed.link()) {
-            speculative.forEach(again -> batch.add(again.attempt(target), 0));
-            accept(target);
+            speculative.forEach(outgoing -> batch.add(outgoing.newAttempt(target), 0));
+            markValidated(target);
             return;
         }
-        if (probedAt == null) {
-            probedAt = core.now();
-            batch.add(probe(target), 0);
+        if (probedAtNanos == null) {
+            probedAtNanos = core.nowNanos();
+            batch.add(newProbe(target), 0);
             target.startTimer();
         }
         while (!outbox.isEmpty() && isReplayable(outbox.element().call())) {
             Outgoing next = outbox.remove();
             speculative.add(next);
-            batch.add(next.attempt(target), 0);
+            batch.add(next.newAttempt(target), 0);
         }
-        if (hasExec && core.now() - idleSince() < RECENT_NANOS) {
-            accept(target);
+        if (hasExec && core.nowNanos() - idleSinceNanos() < RECENT_USE_NANOS) {
+            markValidated(target);
         }
     }
 
@@ -176,35 +182,41 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         return call.command.getType() == CommandType.MULTI || call.command.getType() == CommandType.WATCH;
     }
 
-    /** The calls after one that has timed out meanwhile might run without their MULTI or WATCH, so that closes the connection. */
-    private void accept(ExclusiveLink target) {
-        accepted = true;
+    /**
+     * Marks the speculative calls as sent. If one has timed out meanwhile, closes the connection, since later calls might run without their
+     * MULTI or WATCH.
+     */
+    private void markValidated(ExclusiveLink target) {
+        validated = true;
 
-        if (!speculative.stream().allMatch(sent -> sent.call().send(target.address()))) {
+        if (!speculative.stream().allMatch(sent -> sent.call().markSent(target.address()))) {
             close();
         }
         speculative.clear();
     }
 
-    private RedisCommand<?, ?, ?> probe(ExclusiveLink target) {
-        boolean showsRole = target.landing.standing().told() != null;
+    private RedisCommand<?, ?, ?> newProbe(ExclusiveLink target) {
+        boolean reportsRole = target.reachedServer.standing().told() != null;
         var probe = new AsyncCommand<>(
-                showsRole ? OwnCommand.text(CommandType.INFO, "replication") : OwnCommand.text(CommandType.PING));
+                reportsRole
+                        ? InternalCommands.text(CommandType.INFO, "replication")
+                        : InternalCommands.text(CommandType.PING));
         probe.whenComplete((reply, failure) -> {
-            // The search spares the usual reply its parsing.
+            // The substring check avoids parsing in the common case.
             demoted = failure == null
-                    && showsRole
+                    && reportsRole
                     && !reply.contains("role:master")
                     && Standing.of(reply).role() != Role.PRIMARY;
-            boolean failed = failure != null && (showsRole || !ErrorReplies.isForbidden(ErrorReplies.of(failure)));
-            if (accepted) {
+            boolean failed =
+                    failure != null && (reportsRole || !ErrorReplies.isUnsupportedOrDenied(ErrorReplies.of(failure)));
+            if (validated) {
                 return;
             }
             if (demoted || failed) {
-                reject(target);
+                replaceLink(target);
             } else if (!isRejected(target)) {
                 if (target.isOpen()) {
-                    accept(target);
+                    markValidated(target);
                 }
                 drain(target);
             }
@@ -212,39 +224,39 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         return probe;
     }
 
-    private long idleSince() {
-        return Objects.requireNonNull(borrowed.idleSince());
+    private long idleSinceNanos() {
+        return Objects.requireNonNull(borrowed.idleSinceNanos());
     }
 
     @Override
     public void onTimer(ExclusiveLink target) {
-        if (!accepted && target == borrowed.link() && !isRejected(target) && probedAt != null) {
-            if (core.now() - probedAt
+        if (!validated && target == borrowed.link() && !isRejected(target) && probedAtNanos != null) {
+            if (core.nowNanos() - probedAtNanos
                     < core.environment.deployment().socketTimeout().toNanos()) {
                 target.startTimer();
             } else {
-                reject(target);
+                replaceLink(target);
             }
         } else if (!outbox.isEmpty()) {
-            wake();
+            scheduleDrain();
         }
     }
 
     @Override
     public void onLoss(ExclusiveLink target) {
-        if (closed || (!isRejected(target) && (accepted || target != borrowed.link()))) {
+        if (closed || (!isRejected(target) && (validated || target != borrowed.link()))) {
             closed = true;
-            onLoss.run();
-        } else if (probedAt != null || !outbox.isEmpty()) {
-            reject(target);
+            failPendingCalls.run();
+        } else if (probedAtNanos != null || !outbox.isEmpty()) {
+            replaceLink(target);
         }
     }
 
-    private void reject(ExclusiveLink target) {
+    private void replaceLink(ExclusiveLink target) {
         if (isRejected(target)) {
             return;
         }
-        rejected = target;
+        rejectedLink = target;
         if (closed) {
             close();
             return;
@@ -252,7 +264,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         Outgoing first = speculative.isEmpty() ? outbox.element() : speculative.get(0);
         target.close();
         target.shard.idleExclusives.clear(); // the others have been idle for longer
-        target.shard.context.suspect(target.address(), "an idle exclusive connection failed");
+        target.shard.context.requestProbe(target.address(), "an idle exclusive connection failed");
         CompletableFuture<ExclusiveConnector.BorrowedLink> next =
                 ExclusiveConnector.connect(core, borrowed.slot(), first.call());
         replacement = next;
@@ -264,17 +276,17 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
             if (opened == null || closed) {
                 close();
             } else {
-                wake();
+                scheduleDrain();
             }
         });
     }
 
     @Override
     public void keepAlive(ExclusiveLink target) {
-        if (accepted && isOpen() && !usedLately && isIdle.getAsBoolean()) {
-            target.connection.write(OwnCommand.text(CommandType.PING));
+        if (validated && isOpen() && !usedSinceKeepAlive && isIdle.getAsBoolean()) {
+            target.connection.write(InternalCommands.text(CommandType.PING));
         }
-        usedLately = false;
+        usedSinceKeepAlive = false;
     }
 
     /** Gives the link back for reuse. No call may be open. */
@@ -283,9 +295,9 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
         if (closed || !target.isOpen() || isDemoted(target)) {
             close();
         } else if (!unwatch) {
-            target.release(accepted ? core.now() : idleSince());
+            target.release(validated ? core.nowNanos() : idleSinceNanos());
         } else {
-            var reply = new AsyncCommand<>(OwnCommand.text(CommandType.UNWATCH));
+            var reply = new AsyncCommand<>(InternalCommands.text(CommandType.UNWATCH));
             reply.whenComplete((ok, failure) -> {
                 if (failure != null) {
                     target.close();
@@ -293,7 +305,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
             });
             // The next borrower's probe follows it on the event loop.
             target.execute(() -> target.connection.write(reply));
-            target.release(core.now() - RECENT_NANOS);
+            target.release(core.nowNanos() - RECENT_USE_NANOS);
         }
     }
 
@@ -304,6 +316,6 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
             connecting.cancel(false);
         }
         link.close();
-        link.execute(onLoss); // the link may have been lost earlier
+        link.execute(failPendingCalls); // the link may have been lost earlier
     }
 }

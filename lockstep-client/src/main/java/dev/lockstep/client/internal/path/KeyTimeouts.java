@@ -1,8 +1,8 @@
 package dev.lockstep.client.internal.path;
 
-import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.call.CallPolicy;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.command.KeySpec;
-import dev.lockstep.client.internal.command.Request;
 import io.lettuce.core.protocol.RedisCommand;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -32,15 +32,15 @@ final class KeyTimeouts {
                 .toList();
     }
 
-    Policy limit(Policy policy, RedisCommand<?, ?, ?> command, Request request) {
+    CallPolicy applyTo(CallPolicy policy, RedisCommand<?, ?, ?> command, EncodedRequest request) {
         if (limits.isEmpty()) {
             return policy;
         }
         List<ByteBuffer> arguments = request.arguments();
-        List<Integer> keys = KeySpec.of(command.getType()).places(arguments);
+        List<Integer> keyPositions = KeySpec.of(command.getType()).keyPositions(arguments);
         for (Limit limit : limits) {
-            if (!keys.isEmpty() && limit.covers(arguments.get(keys.get(0)))) {
-                return limit.timeout.toNanos() < policy.timeoutNanos() ? policy.within(limit.timeout) : policy;
+            if (!keyPositions.isEmpty() && limit.covers(arguments.get(keyPositions.get(0)))) {
+                return limit.timeout.toNanos() < policy.timeoutNanos() ? policy.withTimeout(limit.timeout) : policy;
             }
         }
         return policy;

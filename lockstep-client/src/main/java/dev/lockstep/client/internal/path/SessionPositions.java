@@ -1,12 +1,12 @@
 package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.StaleReadException;
-import dev.lockstep.client.internal.history.Floor;
-import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.history.KeyBuckets;
 import dev.lockstep.client.internal.history.Lineage;
-import dev.lockstep.client.internal.history.Mark;
-import dev.lockstep.client.internal.route.Routes;
+import dev.lockstep.client.internal.history.PositionMark;
+import dev.lockstep.client.internal.history.ReadFloor;
+import dev.lockstep.client.internal.history.SessionFloors;
+import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.route.SlotLabels;
 import dev.lockstep.topology.HistoryGraph.Fate;
@@ -23,70 +23,76 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns a session's floors into the positions of a token, and back. Neither asks a shard of a cluster that the session does not use.
+ * Converts between a session's read floors (the lowest replication position that it may read from in each shard) and the content of a
+ * session token: a map from shard label to position. Neither direction contacts a cluster shard that the session does not use.
  *
- * @param slotVersion the {@link Routes#slotVersion} when the session began
+ * <p>A mark is a position that the primary's next INFO resolves. A history is a replication ID.
+ *
+ * @param slotVersion the version of the slot assignment when the session began
  */
-public record SessionPositions(ClientCore core, Floors floors, int slotVersion) {
-    /* A position is valid only for the slots that its shard had at that time, and the shard's label stands for these slots.
-     * If no shard here has that label, slots have moved, or one of the two processes does not know yet that they have. A
-     * shard without a matching entry then requires its current position, which includes all that came with any slot. Whatever its
-     * label, a position that a failover has cut off causes a rollback.
+public record SessionPositions(ClientCore core, SessionFloors floors, int slotVersion) {
+    /* A position is valid only for the slots that its shard had at that time, so a cluster shard's label is a hash of its slots. If no
+     * shard here has a token's label, slots have moved, or one of the two processes does not know yet that they have. A shard without a
+     * matching entry then requires its current position, which includes all imported slots. Whatever its label, a position lost in a
+     * failover causes a rollback.
      *
-     * If no slot has moved, the entry OTHERS_UNSEEN lifts that requirement. Earlier releases take it for an unmatched label, and
-     * report a rollback unless its position belongs to a shard without an entry. So it names offset 0 of such a shard. */
+     * If no slot has moved, the entry OTHERS_UNSEEN lifts that requirement. Earlier releases treat it as an unmatched label, and report a
+     * rollback unless its position belongs to a shard without an entry. So it holds offset 0 of such a shard. */
 
     /**
      * What the session has seen, by the labels of the shards. Waits for positions that a primary has not reported yet.
      *
      * @throws StaleReadException if a position does not become known within the default timeout
      */
-    public Map<String, Position> seen() {
-        Map<String, Position> seen = new LinkedHashMap<>();
-        String unseenHistory = null;
+    public Map<String, Position> exportPositions() {
+        Map<String, Position> positionsByLabel = new LinkedHashMap<>();
+        String unusedShardHistory = null;
         boolean complete = true;
-        for (ShardRoute shard : core.routes.all()) {
-            if (shard.history.isAbsent()) {
+        for (ShardRoute shard : core.routes.shards()) {
+            if (shard.history.lacksReplicationInfo()) {
                 continue;
             }
-            Floor floor = floors.find(shard.history);
+            ReadFloor floor = floors.find(shard.history);
 
             if (floor == null) {
-                unseenHistory = historyOf(shard, unseenHistory);
+                unusedShardHistory = historyOf(shard, unusedShardHistory);
                 continue;
             }
             // The label comes first, since the position must cover what came with the label's slots.
             String label = core.routes.label(shard);
-            boolean mayWait = !core.routes.sharded() || floor.hasUsedPrimary();
+            boolean mayWait = !core.routes.isCluster() || floor.hasUsedPrimary();
             if (mayWait) {
                 awaitFloor(shard, floor);
             }
-            boolean sufficient = mayWait || floor.unknown(KeyBuckets.ALL) == null;
-            Position position = floor.known(KeyBuckets.ALL);
-            Mark arrival = shard.history.arrival();
-            if (position != null && arrival != null) {
+            boolean coversAllSlots = mayWait || floor.unresolvedMark(KeyBuckets.ALL) == null;
+            Position position = floor.requiredPosition(KeyBuckets.ALL);
+            PositionMark replicaFloor = shard.history.replicaFloor();
+            if (position != null && replicaFloor != null) {
                 if (mayWait) {
-                    await(shard, arrival);
+                    awaitResolved(shard, replicaFloor);
                 }
-                Position arrived = arrival.position();
-                sufficient &= arrived != null;
-                position = shard.history.further(position, arrived);
+                Position replicaFloorPosition = replicaFloor.position();
+                coversAllSlots &= replicaFloorPosition != null;
+                position = shard.history.max(position, replicaFloorPosition);
             }
-            complete &= sufficient;
+            complete &= coversAllSlots;
             if (position != null) {
-                seen.put(sufficient ? label : SlotLabels.unmatched(position), position);
+                positionsByLabel.put(coversAllSlots ? label : SlotLabels.unmatched(position), position);
             } else {
-                unseenHistory = historyOf(shard, unseenHistory);
+                unusedShardHistory = historyOf(shard, unusedShardHistory);
             }
         }
-        if (complete && unseenHistory != null && core.routes.sharded() && core.routes.slotVersion() == slotVersion) {
-            seen.put(SlotLabels.OTHERS_UNSEEN, new Position(unseenHistory, 0));
+        if (complete
+                && unusedShardHistory != null
+                && core.routes.isCluster()
+                && core.routes.slotVersion() == slotVersion) {
+            positionsByLabel.put(SlotLabels.OTHERS_UNSEEN, new Position(unusedShardHistory, 0));
         }
-        return seen;
+        return positionsByLabel;
     }
 
     /** Before the client's first link to the shard, only the topology knows its history. */
-    private @Nullable String historyOf(ShardRoute route, @Nullable String otherwise) {
+    private @Nullable String historyOf(ShardRoute route, @Nullable String fallback) {
         Lineage lineage = route.history.lineageForReads();
         if (lineage != null) {
             return lineage.history();
@@ -98,109 +104,115 @@ public record SessionPositions(ClientCore core, Floors floors, int slotVersion) 
                 return info.position().history();
             }
         }
-        return otherwise;
+        return fallback;
     }
 
-    private void awaitFloor(ShardRoute shard, Floor floor) {
-        while (!shard.history.isAbsent()) {
-            Mark unknown = floor.unknown(KeyBuckets.ALL);
+    private void awaitFloor(ShardRoute shard, ReadFloor floor) {
+        while (!shard.history.lacksReplicationInfo()) {
+            PositionMark unresolved = floor.unresolvedMark(KeyBuckets.ALL);
             // Otherwise a forged position would pass from token to token.
-            boolean mayCheck = unknown == null && floor.hasUsedPrimary() && shard.primary.address() != null;
-            if (floor.hasUncheckedToken() && (unknown == Mark.UNKNOWN || mayCheck)) {
-                unknown = floor.checkToken(shard.primary::now);
-            } else if (unknown == null) {
+            boolean mayCheck = unresolved == null && floor.hasUsedPrimary() && shard.primary.openAddress() != null;
+            if (floor.hasUncheckedToken() && (unresolved == PositionMark.UNKNOWN || mayCheck)) {
+                unresolved = floor.checkToken(shard.primary::currentMark);
+            } else if (unresolved == null) {
                 return;
             }
-            if (unknown != null && unknown != Mark.UNKNOWN) {
-                await(shard, unknown);
+            if (unresolved != null && unresolved != PositionMark.UNKNOWN) {
+                awaitResolved(shard, unresolved);
             }
         }
     }
 
-    private void await(ShardRoute shard, Mark mark) {
+    private void awaitResolved(ShardRoute shard, PositionMark mark) {
         if (mark.position() != null) {
             return;
         }
         Duration timeout = Duration.ofNanos(core.timeout.nanos());
-        CompletableFuture<?> waiting = core.registerWaitingThread(0, shard);
-        CompletableFuture<Void> settled = new CompletableFuture<>();
-        mark.whenSettled(() -> settled.complete(null));
-        waiting.whenComplete((never, rejection) -> settled.complete(null));
-        shard.primary.demand();
-        core.environment.scheduler().await(settled, timeout.toNanos());
-        String limit =
-                waiting.isDone() ? "before maxWaitingThreads was reached" : "within " + timeout.toMillis() + " ms";
-        waiting.cancel(false);
-        if (mark.position() == null && !shard.history.isAbsent()) {
+        CompletableFuture<?> threadLimitRejection = core.registerWaitingThread(0, shard);
+        CompletableFuture<Void> resolved = new CompletableFuture<>();
+        mark.whenResolved(() -> resolved.complete(null));
+        threadLimitRejection.whenComplete((never, rejection) -> resolved.complete(null));
+        shard.primary.trackPositionEagerly();
+        core.environment.scheduler().await(resolved, timeout.toNanos());
+        String limit = threadLimitRejection.isDone()
+                ? "before maxWaitingThreads was reached"
+                : "within " + timeout.toMillis() + " ms";
+        threadLimitRejection.cancel(false);
+        if (mark.position() == null && !shard.history.lacksReplicationInfo()) {
             throw new StaleReadException("The session's position in shard " + shard.name()
-                    + " did not become known " + limit + ": " + shard.trouble()
+                    + " did not become known " + limit + ": " + shard.waitReason()
                     + ". Try again once there is a primary");
         }
     }
 
     /** Raises the floors to what another session had seen. */
-    public void continueFrom(Map<String, Position> seen) {
-        Routes routes = core.routes;
-        boolean mayBecomeCluster = !routes.sharded()
+    public void importPositions(Map<String, Position> positionsByLabel) {
+        RoutingTable routes = core.routes;
+        boolean mayBecomeCluster = !routes.isCluster()
                 && core.environment.topology().current().version() == 0
-                && seen.keySet().stream().anyMatch(SlotLabels::isOne);
-        if (routes.all().isEmpty() || mayBecomeCluster) {
+                && positionsByLabel.keySet().stream().anyMatch(SlotLabels::isSlotLabel);
+        if (routes.shards().isEmpty() || mayBecomeCluster) {
             // Without a topology, the client cannot tell what has survived
             core.environment.topology().awaitPrimary();
         }
-        List<ShardRoute> shards = routes.all();
+        List<ShardRoute> shards = routes.shards();
         List<String> labels = shards.stream().map(routes::label).toList();
-        Map<String, Position> foreign = new LinkedHashMap<>(seen);
-        labels.forEach(foreign::remove);
-        boolean othersUnseen = foreign.remove(SlotLabels.OTHERS_UNSEEN) != null && foreign.isEmpty();
-        List<ShardRoute> unmatched = new ArrayList<>();
+        Map<String, Position> unmatchedPositions = new LinkedHashMap<>(positionsByLabel);
+        labels.forEach(unmatchedPositions::remove);
+        boolean othersUnseen =
+                unmatchedPositions.remove(SlotLabels.OTHERS_UNSEEN) != null && unmatchedPositions.isEmpty();
+        List<ShardRoute> unmatchedShards = new ArrayList<>();
         for (int i = 0; i < shards.size(); i++) {
             ShardRoute shard = shards.get(i);
-            Position position = seen.get(labels.get(i));
-            if (shard.history.isAbsent()) {
-                floors.of(shard.history).raise(KeyBuckets.ALL, shard.primary.now()); // a near cache must read again
+            Position position = positionsByLabel.get(labels.get(i));
+            if (shard.history.lacksReplicationInfo()) {
+                floors.forShard(shard.history)
+                        .raise(KeyBuckets.ALL, shard.primary.currentMark()); // a near cache must read again
             } else if (position != null) {
-                raise(position, shard);
-            } else if (routes.sharded() && !othersUnseen) {
-                floors.of(shard.history).deferTokenCheck(true, core.now());
-                unmatched.add(shard);
+                raiseFloor(position, shard);
+            } else if (routes.isCluster() && !othersUnseen) {
+                floors.forShard(shard.history).deferTokenCheck(true, core.nowNanos());
+                unmatchedShards.add(shard);
             }
         }
-        if (!unmatched.isEmpty()) {
-            foreign.values().forEach(position -> watchOrReport(position, unmatched));
+        if (!unmatchedShards.isEmpty()) {
+            unmatchedPositions.values().forEach(position -> importUnmatched(position, unmatchedShards));
         }
     }
 
-    private void raise(Position position, ShardRoute shard) {
-        Floor floor = floors.of(shard.history);
+    private void raiseFloor(Position position, ShardRoute shard) {
+        ReadFloor floor = floors.forShard(shard.history);
         Lineage verified = shard.history.lineage();
         // The position may come from a primary that this client does not know yet.
         boolean isUnknown = verified != null && verified.fate(position) == Fate.UNKNOWN;
         floor.raise(KeyBuckets.ALL, position);
         floor.rebase();
-        if (isUnknown && shard.primary.address() != null) {
-            shard.history.unknownHistories.add(position, core.now());
+        if (isUnknown && shard.primary.openAddress() != null) {
+            shard.history.unknownHistories.add(position, core.nowNanos());
         }
         Position substitute =
                 isUnknown ? shard.history.unknownHistories.substituteFor(position, shard.history.samples()) : null;
         if (substitute != null) {
             floor.raise(KeyBuckets.ALL, substitute);
-        } else if (!shard.history.samples().reach(position, verified)) {
-            floor.deferTokenCheck(isUnknown, core.now());
+        } else if (!shard.history.samples().hasReached(position, verified)) {
+            floor.deferTokenCheck(isUnknown, core.nowNanos());
         }
     }
 
-    /** Finds the shard of a position whose label fits none. A later failover of that shard may still lose the position. */
-    private void watchOrReport(Position position, List<ShardRoute> shards) {
-        ShardRoute blamed = shards.get(0);
+    /**
+     * Raises the floor of the shard that contains a position with an unmatched label, since a later failover there may still lose it.
+     * Reports a rollback if no shard contains it.
+     */
+    private void importUnmatched(Position position, List<ShardRoute> shards) {
+        ShardRoute rollbackShard = shards.get(0);
         for (ShardRoute shard : shards) {
             Fate fate = shard.history.fate(position);
             if (fate == Fate.SURVIVED) {
-                raise(position, shard);
+                raiseFloor(position, shard);
                 return;
             }
-            blamed = fate == Fate.LOST ? shard : blamed;
+            rollbackShard = fate == Fate.LOST ? shard : rollbackShard;
         }
-        floors.of(blamed.history).lose();
+        floors.forShard(rollbackShard.history).reportRollback();
     }
 }

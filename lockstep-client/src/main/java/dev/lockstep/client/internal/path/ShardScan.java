@@ -1,8 +1,8 @@
 package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.NotSentException;
-import dev.lockstep.client.internal.call.Part;
-import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.internal.call.CommandPart;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.route.ShardRoute;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.protocol.CommandType;
@@ -22,15 +22,15 @@ import java.util.List;
  */
 record ShardScan(ShardRoute shard, List<ShardRoute> shards, String cursor) {
 
-    private static final String END = "0";
+    private static final String ZERO_CURSOR = "0";
 
     /** @throws NotSentException if the cursor names no present shard */
-    static ShardScan at(String cursor, List<ShardRoute> all) {
+    static ShardScan fromCursor(String cursor, List<ShardRoute> all) {
         List<ShardRoute> shards = new ArrayList<>(all);
         shards.sort(Comparator.comparing(ShardRoute::name));
         int dash = cursor.lastIndexOf('-');
-        if (dash < 0 && cursor.equals(END)) {
-            return new ShardScan(shards.get(0), shards, END);
+        if (dash < 0 && cursor.equals(ZERO_CURSOR)) {
+            return new ShardScan(shards.get(0), shards, ZERO_CURSOR);
         }
         for (ShardRoute shard : shards) {
             if (dash > 0 && shard.name().equals(cursor.substring(0, dash))) {
@@ -42,31 +42,31 @@ record ShardScan(ShardRoute shard, List<ShardRoute> shards, String cursor) {
                         + " belongs to no shard of this cluster. Take the cursor that the last step returned, or begin again with 0");
     }
 
-    String about() {
+    String description() {
         return "shard " + shard.name();
     }
 
     /** The SCAN command with the shard's own cursor. */
-    Request request(List<ByteBuffer> arguments) {
-        List<ByteBuffer> own = new ArrayList<>(arguments);
-        own.set(0, ByteBuffer.wrap(cursor.getBytes(StandardCharsets.US_ASCII)));
-        return Request.of(CommandType.SCAN, own);
+    EncodedRequest request(List<ByteBuffer> arguments) {
+        List<ByteBuffer> shardArguments = new ArrayList<>(arguments);
+        shardArguments.set(0, ByteBuffer.wrap(cursor.getBytes(StandardCharsets.US_ASCII)));
+        return EncodedRequest.of(CommandType.SCAN, shardArguments);
     }
 
     /** Replays the shard's reply with the cursor of the whole iteration. */
-    void play(Part step, CommandOutput<?, ?, ?> target) {
-        ByteBuffer told = step.reply().strings().get(0);
-        String next = told == null
-                ? END
-                : StandardCharsets.US_ASCII.decode(told.duplicate()).toString();
-        step.reply().withFirst(after(next)).replay(target);
+    void writeReply(CommandPart step, CommandOutput<?, ?, ?> target) {
+        ByteBuffer replyCursor = step.reply().strings().get(0);
+        String shardCursor = replyCursor == null
+                ? ZERO_CURSOR
+                : StandardCharsets.US_ASCII.decode(replyCursor.duplicate()).toString();
+        step.reply().withFirst(nextClusterCursor(shardCursor)).replay(target);
     }
 
-    private String after(String next) {
-        if (!next.equals(END)) {
-            return shard.name() + "-" + next;
+    private String nextClusterCursor(String shardCursor) {
+        if (!shardCursor.equals(ZERO_CURSOR)) {
+            return shard.name() + "-" + shardCursor;
         }
-        int following = shards.indexOf(shard) + 1;
-        return following < shards.size() ? shards.get(following).name() + "-" + END : END;
+        int nextShardIndex = shards.indexOf(shard) + 1;
+        return nextShardIndex < shards.size() ? shards.get(nextShardIndex).name() + "-" + ZERO_CURSOR : ZERO_CURSOR;
     }
 }

@@ -1,54 +1,57 @@
 package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.internal.command.CommandTraits;
-import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.lettuce.Dispatcher;
 import io.lettuce.core.protocol.RedisCommand;
 import java.net.SocketAddress;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** The state of one Lettuce connection over a view: its timeout, whether it is a pipeline, and whether it is closed. */
+/**
+ * The state of one logical Lettuce connection over a {@code View}, which has no socket of its own: its timeout, whether it is a pipeline,
+ * and whether it is closed.
+ */
 public final class ViewConnection implements Dispatcher {
 
     private final CallQueue queue;
     private final boolean shared;
-    private volatile CommandPath path;
+    private volatile CallDispatcher dispatcher;
     private volatile boolean pipelined;
     private volatile boolean closed;
 
     /** @param shared whether this is the view's own connection, which no caller may close or turn into a pipeline */
-    public ViewConnection(CommandPath path, CallQueue queue, boolean shared) {
-        this.path = path;
+    public ViewConnection(CallDispatcher dispatcher, CallQueue queue, boolean shared) {
+        this.dispatcher = dispatcher;
         this.queue = queue;
         this.shared = shared;
     }
 
     @Override
     public @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command) {
-        RuntimeException refusal = CommandPath.refusal(command, CommandTraits.of(command));
-        return refusal == null && closed ? CallQueue.closed(command) : refusal;
+        RuntimeException refusal = CallDispatcher.refusal(command, CommandTraits.of(command));
+        return refusal == null && closed ? CallQueue.closedException(command) : refusal;
     }
 
     @Override
     public void dispatch(RedisCommand<?, ?, ?> command) {
-        queue.add(path, command, Request.of(command), pipelined);
+        queue.add(dispatcher, command, EncodedRequest.of(command), pipelined);
     }
 
     @Override
     public @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
-        return CommandPath.overdue(command);
+        return CallDispatcher.overdueException(command);
     }
 
     @Override
     public SocketAddress peer() {
-        return path.peer();
+        return dispatcher.tracingPeer();
     }
 
     @Override
     public void timeout(Duration timeout) {
-        CommandPath before = path;
-        path = before.with(before.policy().within(timeout));
+        CallDispatcher before = dispatcher;
+        dispatcher = before.withPolicy(before.policy().withTimeout(timeout));
     }
 
     @Override
@@ -63,14 +66,14 @@ public final class ViewConnection implements Dispatcher {
 
     @Override
     public boolean isOpen() {
-        return !path.isClosed();
+        return !dispatcher.isClosed();
     }
 
     @Override
     public void close() {
         if (!shared) {
             closed = true;
-            queue.close(path);
+            queue.close(dispatcher);
         }
     }
 }

@@ -1,6 +1,6 @@
 /**
- * Turns the commands of a view, a batch or an exclusive connection into calls. Knows nothing of links or positions, except for an
- * exclusive connection, which has no lane. Begin at {@code CommandPath}.
+ * Turns the Lettuce commands of a view, a batch or an exclusive connection into calls, and dispatches them. Only exclusive connections deal
+ * with sockets and replication positions here. Start at {@code CallDispatcher}.
  */
 @NullMarked
 package dev.lockstep.client.internal.path;

@@ -3,9 +3,9 @@ package dev.lockstep.client.internal.primary;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.CallDestination;
-import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.command.Redirect;
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.CallRouter;
 import dev.lockstep.client.internal.link.LinkOpener;
@@ -22,13 +22,16 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** The lane for blocking commands. Each has a link to itself while it waits, so it delays no other call. Thread-safe. */
+/**
+ * Runs blocking commands, such as BLPOP, on a shard's primary. Each gets a pooled link (connection) to itself, so it delays no other call.
+ * A link whose call ends without a reply is fenced: killed on the server, so that the command cannot run late. Thread-safe.
+ */
 public final class BlockingLane implements CallDestination {
 
-    private static final Backoff RETRY = new Backoff(20, 500, TimeUnit.MILLISECONDS);
+    private static final Backoff RETRY_BACKOFF = new Backoff(20, 500, TimeUnit.MILLISECONDS);
 
-    /** A load balancer or NAT drops an idle connection without a word, and a blocking command could not tell that from waiting. */
-    private static final long PING_AFTER = TimeUnit.SECONDS.toNanos(1);
+    /** A load balancer or NAT drops idle connections silently, which a blocking command could not distinguish from waiting. */
+    private static final long PING_AFTER_IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final ShardContext shard;
     private final PrimaryLane primary;
@@ -38,12 +41,12 @@ public final class BlockingLane implements CallDestination {
     private final AtomicInteger failures = new AtomicInteger();
 
     /** Why the last attempt to open a link has failed; null if it has not. */
-    private volatile @Nullable String obstacle;
+    private volatile @Nullable String connectError;
 
     private final IdlePool<NodeLink> idle = new IdlePool<>(NodeLink::close);
 
     @GuardedBy("this")
-    private final Set<NodeLink> all = new LinkedHashSet<>();
+    private final Set<NodeLink> links = new LinkedHashSet<>();
 
     @GuardedBy("this")
     private boolean closed;
@@ -55,9 +58,9 @@ public final class BlockingLane implements CallDestination {
     }
 
     @Override
-    public String trouble() {
-        String why = obstacle;
-        return why == null || primary.address() == null ? primary.trouble() : why;
+    public String waitReason() {
+        String error = connectError;
+        return error == null || primary.openAddress() == null ? primary.waitReason() : error;
     }
 
     @Override
@@ -65,61 +68,63 @@ public final class BlockingLane implements CallDestination {
         if (call.isDone()) {
             return;
         }
-        call.goesTo(this);
-        if (router.hasLeft(call)) {
-            router.passOn(call);
+        call.setDestination(this);
+        if (router.hasSlotMoved(call)) {
+            router.forwardToSlotOwner(call);
             return;
         }
-        NodeAddress to = primary.address();
-        if (to == null) {
+        NodeAddress address = primary.openAddress();
+        if (address == null) {
             retry(call);
             return;
         }
         IdlePool.Idle<NodeLink> newest = idle.poll(link -> !link.isDead()
-                && !link.wasClosedHere()
-                && link.identity.process().equals(primary.process()));
+                && !link.wasClosedLocally()
+                && link.identity.serverId().equals(primary.serverId()));
         if (newest == null) {
-            open(to, call);
-        } else if (shard.scheduler.now() - newest.since() < PING_AFTER) {
+            open(address, call);
+        } else if (shard.scheduler.nowNanos() - newest.idleSinceNanos() < PING_AFTER_IDLE_NANOS) {
             send(call, newest.connection());
         } else {
             sendAfterPing(call, newest.connection());
         }
     }
 
-    /** {@link Turns#silent} closes the link if it does not answer. The other idle links are older, and hardly better. */
+    /**
+     * Validates an idle link first. The handler closes it if it does not reply; the other idle links are older, and are then closed too.
+     */
     private void sendAfterPing(Call call, NodeLink link) {
-        Attempt.Own ping = new Attempt.Own() {
+        Attempt.Callback ping = new Attempt.Callback() {
             @Override
-            public void answered(Attempt pong) {
+            public void onReply(Attempt pong) {
                 send(call, link);
             }
 
             @Override
-            public void lost() {
+            public void onConnectionLost() {
                 idle.clear();
                 retry(call);
             }
         };
-        if (!link.send(OwnCommand.text(CommandType.PING), ping)) {
-            ping.lost();
+        if (!link.send(InternalCommands.text(CommandType.PING), ping)) {
+            ping.onConnectionLost();
         }
     }
 
-    private void open(NodeAddress to, Call call) {
-        LinkOpener.Check check = landing -> {
+    private void open(NodeAddress address, Call call) {
+        LinkOpener.ServerVerifier verifier = server -> {
             failures.set(0);
-            return primary.admit(landing);
+            return primary.verifyServer(server);
         };
-        shard.opener.open(to, check, new Turns()).whenComplete((made, failure) -> {
-            obstacle = failure == null
+        shard.opener.open(address, verifier, new BlockingHandler()).whenComplete((newLink, failure) -> {
+            connectError = failure == null
                     ? null
-                    : "no connection of its own to " + to + " could be made (" + Causes.rootText(failure) + ")";
-            if (made == null) {
-                shard.suspect(to, "no connection for a blocking command");
+                    : "no connection of its own to " + address + " could be made (" + Causes.rootMessage(failure) + ")";
+            if (newLink == null) {
+                shard.requestProbe(address, "no connection for a blocking command");
                 retry(call, failures.getAndIncrement());
-            } else if (adopt(made)) {
-                send(call, made);
+            } else if (register(newLink)) {
+                send(call, newLink);
             } else {
                 retry(call);
             }
@@ -131,39 +136,39 @@ public final class BlockingLane implements CallDestination {
     }
 
     private void retry(Call call, int earlierFailures) {
-        call.takeBack();
-        shard.scheduler.later(RETRY.nanos(earlierFailures), () -> submit(call));
+        call.markUnsent();
+        shard.scheduler.schedule(RETRY_BACKOFF.delayNanos(earlierFailures), () -> submit(call));
     }
 
     /** Registers a new link. If the lane is closed or the primary has changed meanwhile, closes the link and returns false. */
-    private boolean adopt(NodeLink made) {
+    private boolean register(NodeLink newLink) {
         synchronized (this) {
-            if (!closed && made.identity.process().equals(primary.process())) {
-                all.add(made);
+            if (!closed && newLink.identity.serverId().equals(primary.serverId())) {
+                links.add(newLink);
                 return true;
             }
         }
-        made.close();
+        newLink.close();
         return false;
     }
 
     /** Closes the links to all processes but this primary. A call on a former primary would wait for pushes that never come. */
-    public void movedTo(String process) {
-        List<NodeLink> left;
+    public void onPrimaryConnected(String serverId) {
+        List<NodeLink> toClose;
         synchronized (this) {
-            left = all.stream()
-                    .filter(link -> !link.identity.process().equals(process))
+            toClose = links.stream()
+                    .filter(link -> !link.identity.serverId().equals(serverId))
                     .toList();
         }
-        left.forEach(NodeLink::close);
+        toClose.forEach(NodeLink::close);
     }
 
     /** Closes the links whose calls have ended, so that their commands pop nothing more. */
-    public synchronized void dropEnded() {
-        all.forEach(link -> link.run(() -> dropIfEnded(link)));
+    public synchronized void closeAbandonedLinks() {
+        links.forEach(link -> link.execute(() -> closeIfAbandoned(link)));
     }
 
-    private void dropIfEnded(NodeLink link) {
+    private void closeIfAbandoned(NodeLink link) {
         if (link.hasOnlyEndedCalls()) {
             fence(link);
         }
@@ -184,77 +189,77 @@ public final class BlockingLane implements CallDestination {
     }
 
     private void release(NodeLink link) {
-        idle.offer(link, shard.scheduler.now());
+        idle.offer(link, shard.scheduler.nowNanos());
     }
 
     public void evictIdle() {
-        idle.evictExpired(shard.scheduler.now());
+        idle.evictExpired(shard.scheduler.nowNanos());
     }
 
     /**
      * Closes the links. If only the shard has left the deployment, waiting calls keep theirs. Their server will reply that the slot
      * has moved or that it is a replica, and the call then goes to the new owner.
      */
-    public void close(boolean dissolved) {
-        List<NodeLink> left;
+    public void close(boolean shardRemoved) {
+        List<NodeLink> toClose;
         synchronized (this) {
             closed = true;
-            left = dissolved ? List.of() : List.copyOf(all);
+            toClose = shardRemoved ? List.of() : List.copyOf(links);
         }
         idle.close();
-        left.forEach(NodeLink::close);
+        toClose.forEach(NodeLink::close);
     }
 
-    /** The traffic on a link that carries one call at a time. */
-    private final class Turns implements NodeLink.Traffic {
+    /** Handles a link that carries one call at a time. */
+    private final class BlockingHandler implements NodeLink.Handler {
 
         @Override
-        public void compose(List<Attempt> batch, NodeLink link, long now) {
+        public void beforeWrite(List<Attempt> batch, NodeLink link, long nowNanos) {
             if (batch.isEmpty()) {
                 release(link); // the call has ended before it was written
             }
         }
 
         @Override
-        public void replied(Attempt attempt, Call call, NodeLink link) {
+        public void onCallReply(Attempt attempt, Call call, NodeLink link) {
             if (call.takeFence() != null) {
                 release(link);
             }
             String error = attempt.error();
-            if (Redirect.isOfNoPrimary(error) || (error != null && error.startsWith("UNBLOCKED"))) {
-                shard.suspect(link.address, String.valueOf(error));
+            if (Redirect.isNotPrimaryError(error) || (error != null && error.startsWith("UNBLOCKED"))) {
+                shard.requestProbe(link.address, String.valueOf(error));
                 retry(call);
                 return;
             }
-            if (error != null && link.isOfProxy(error)) {
-                if (call.mayWaitAfter(error)) {
+            if (error != null && link.isProxyError(error)) {
+                if (call.canRetryAfterProxyError(error)) {
                     retry(call);
                 } else {
                     call.failAtProxy(link.address, error);
                 }
                 return;
             }
-            Redirect redirect = shard.redirect(error, link.address);
+            Redirect redirect = shard.parseRedirect(error, link.address);
             if (redirect != null) {
-                call.takeBack();
-                router.redirected(call, redirect);
+                call.markUnsent();
+                router.onRedirect(call, redirect);
                 return;
             }
-            Mark mark = primary.nowOn(link.identity.process());
+            PositionMark mark = primary.currentMarkOn(link.identity.serverId());
             if (mark == null) {
-                call.floor(shard.history).lose(); // the node that answered is no longer the primary
+                call.floor(shard.history).reportRollback(); // the node that answered is no longer the primary
             }
             attempt.mark = mark;
             if (call.isDurable()) {
-                primary.demand();
+                primary.trackPositionEagerly();
             }
-            router.answer(attempt, call);
+            router.completeCall(attempt, call);
         }
 
         @Override
-        public void silent(NodeLink link, long forNanos) {
-            // Silence is normal here. But after the call's timeout, the command must not pop anything.
-            dropIfEnded(link);
+        public void onUnresponsive(NodeLink link, long durationNanos) {
+            // A long wait is normal here. But after the call's timeout, the command must not pop anything.
+            closeIfAbandoned(link);
         }
 
         @Override
@@ -263,19 +268,19 @@ public final class BlockingLane implements CallDestination {
         }
 
         @Override
-        public void answering(NodeLink link) {}
+        public void onResponsive(NodeLink link) {}
 
         @Override
-        public void lost(NodeLink link, List<Attempt> open) {
+        public void onLinkLost(NodeLink link, List<Attempt> unanswered) {
             synchronized (BlockingLane.this) {
-                all.remove(link);
+                links.remove(link);
             }
-            RecoveredCalls recovered = RecoveredCalls.of(open, shard);
-            if (recovered.fence()) {
+            RecoveredCalls recovered = RecoveredCalls.of(unanswered, shard);
+            if (recovered.needsFence()) {
                 primary.fence(link.identity);
             }
-            recovered.unknown().forEach(call -> call.giveUp("before its connection was lost", ""));
-            recovered.again().forEach(BlockingLane.this::retry);
+            recovered.outcomeUnknown().forEach(call -> call.abort("before its connection was lost", ""));
+            recovered.toRetry().forEach(BlockingLane.this::retry);
         }
     }
 }

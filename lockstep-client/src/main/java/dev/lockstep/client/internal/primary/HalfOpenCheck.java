@@ -1,9 +1,9 @@
 package dev.lockstep.client.internal.primary;
 
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.command.OwnCommand;
-import dev.lockstep.client.internal.link.Landing;
+import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.topology.internal.ErrorReplies;
@@ -17,138 +17,143 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Tells a link that the network has dropped from one whose server holds a write back. For one link. Thread-safe. */
+/**
+ * Decides whether an unresponsive link (connection) to the primary is half-open, or whether the server is only delaying writes. One
+ * instance per link. Thread-safe.
+ */
 final class HalfOpenCheck {
 
-    /* Both are silent while the server answers the topology's probes. But to close the second would turn a write that only waits into
-     * one of unknown outcome. CLIENT PAUSE WRITE holds writes, as in a planned failover, and a proxy answers PING for a frozen server.
+    /* In both cases the server answers the topology's health checks. But closing a healthy link would give a delayed write an unknown
+     * outcome. CLIENT PAUSE WRITE delays writes, as in a planned failover, and a proxy answers PING for a frozen server.
      *
-     * So a new connection sends PFCOUNT for the keys of the oldest call. That changes no data, yet waits wherever a write does. The link
-     * counts as dropped if that has run, and the link still has no reply a moment later. If PFCOUNT is refused, the link counts as
-     * dropped unless the server reports a blocked client. */
+     * So a probe on a new connection sends PFCOUNT for the keys of the oldest call. That changes no data, yet blocks wherever a write does.
+     * The link is half-open if the probe succeeds and the link still has no reply shortly after. If PFCOUNT is refused, the link is
+     * half-open unless the server reports a blocked client. */
 
     /** A large command takes this long for each byte on a slow network, and the server says nothing meanwhile. */
     private static final long NANOS_PER_BYTE = TimeUnit.SECONDS.toNanos(1) / 250_000;
 
-    private static final int MOST_KEYS = 100;
-    private static final long MOMENT = TimeUnit.MILLISECONDS.toNanos(100);
-    /** The trial's connection may be dropped too, or the address may move. */
-    private static final long LONGEST_TRIAL = TimeUnit.SECONDS.toNanos(5);
+    private static final int MAX_PROBE_KEYS = 100;
+    private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    /** The probe's connection may be dropped too, or the address may move. */
+    private static final long PROBE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final ShardContext shard;
 
-    /** Identifies the trial of the present silence; null if there is none. */
-    private @Nullable Object trial;
+    /** Identifies the running probe; null if there is none. */
+    private @Nullable Object currentProbe;
 
-    private long beganAt;
-    private @Nullable Long answeredAt;
-    private @Nullable Connection connection;
+    private long probeStartedAtNanos;
+    private @Nullable Long probeSucceededAtNanos;
+    private @Nullable Connection probeConnection;
 
     HalfOpenCheck(ShardContext shard) {
         this.shard = shard;
     }
 
-    /** Whether the link, which has been silent for so long, should be closed. Runs on its event loop. */
-    synchronized boolean isDropped(NodeLink link, long forNanos) {
-        if (forNanos <= ShardContext.HALF_OPEN_AFTER || !shard.answersProbes(link.address)) {
+    /** Returns whether the link should be closed, and starts a probe if needed. Runs on its event loop. */
+    synchronized boolean isHalfOpen(NodeLink link, long unresponsiveNanos) {
+        if (unresponsiveNanos <= ShardContext.HALF_OPEN_AFTER_NANOS || !shard.isReachable(link.address)) {
             return false;
         }
-        List<Call> unanswered = link.unanswered();
+        List<Call> unanswered = link.unansweredCalls();
         long bytes =
                 unanswered.stream().mapToLong(call -> call.request.length()).sum();
-        long now = shard.scheduler.now();
+        long nowNanos = shard.scheduler.nowNanos();
         if (unanswered.isEmpty()) {
-            return true; // no call can lose by it
+            return true; // closing it harms no call
         }
-        if (forNanos <= ShardContext.HALF_OPEN_AFTER + bytes * NANOS_PER_BYTE) {
+        if (unresponsiveNanos <= ShardContext.HALF_OPEN_AFTER_NANOS + bytes * NANOS_PER_BYTE) {
             return false;
         }
-        if (answeredAt != null) {
-            return now - answeredAt >= MOMENT;
+        if (probeSucceededAtNanos != null) {
+            return nowNanos - probeSucceededAtNanos >= GRACE_NANOS;
         }
-        if (trial == null || now - beganAt > LONGEST_TRIAL) {
-            begin(link, unanswered.get(0).keys(), now);
+        if (currentProbe == null || nowNanos - probeStartedAtNanos > PROBE_TIMEOUT_NANOS) {
+            startProbe(link, unanswered.get(0).keys(), nowNanos);
         }
         return false;
     }
 
-    private void begin(NodeLink link, List<ByteBuffer> keys, long now) {
-        end();
-        Object mine = new Object();
-        trial = mine;
-        beganAt = now;
-        List<?> tried = keys.isEmpty() ? List.of("__lockstep__") : keys.subList(0, Math.min(keys.size(), MOST_KEYS));
-        shard.opener.connect(link.address).whenComplete((greeted, failure) -> {
-            if (greeted != null && !isBeside(link, greeted.landing())) {
-                shard.landed(greeted.landing(), false);
-                shard.opener.leave(greeted); // what another server does says nothing
-                shard.scheduler.later(MOMENT, () -> again(mine));
-            } else if (greeted != null && adopt(mine, greeted.connection())) {
-                shard.landed(greeted.landing(), true);
-                takesWrites(greeted.connection(), tried).thenAccept(takes -> {
-                    if (takes) {
-                        answered(mine);
+    private void startProbe(NodeLink link, List<ByteBuffer> keys, long nowNanos) {
+        reset();
+        Object probe = new Object();
+        currentProbe = probe;
+        probeStartedAtNanos = nowNanos;
+        List<?> probeKeys =
+                keys.isEmpty() ? List.of("__lockstep__") : keys.subList(0, Math.min(keys.size(), MAX_PROBE_KEYS));
+        shard.opener.connect(link.address).whenComplete((handshake, failure) -> {
+            if (handshake != null && !isSameServer(link, handshake.reachedServer())) {
+                shard.reportConnection(handshake.reachedServer(), false);
+                shard.opener.closeLater(handshake); // another server's behaviour proves nothing
+                shard.scheduler.schedule(GRACE_NANOS, () -> discardProbe(probe));
+            } else if (handshake != null && attachConnection(probe, handshake.connection())) {
+                shard.reportConnection(handshake.reachedServer(), true);
+                acceptsWrites(handshake.connection(), probeKeys).thenAccept(accepts -> {
+                    if (accepts) {
+                        onProbeSucceeded(probe);
                     }
                 });
-            } else if (greeted != null) {
-                greeted.connection().drop();
+            } else if (handshake != null) {
+                handshake.connection().drop();
             }
         });
     }
 
-    private static boolean isBeside(NodeLink link, Landing landing) {
-        return landing.isPrimary()
-                && landing.isAt(link.identity.runId(), link.landing.standing().history());
+    private static boolean isSameServer(NodeLink link, ReachedServer server) {
+        return server.isPrimary()
+                && server.matches(
+                        link.identity.runId(), link.reachedServer.standing().history());
     }
 
-    private synchronized void again(Object mine) {
-        if (trial == mine) {
-            trial = null;
+    private synchronized void discardProbe(Object probe) {
+        if (currentProbe == probe) {
+            currentProbe = null;
         }
     }
 
-    /** Stays open while the server holds writes. */
-    private CompletableFuture<Boolean> takesWrites(Connection to, List<?> keys) {
-        CompletableFuture<Boolean> ran = CompletableFuture.completedFuture(true);
+    /** The future stays incomplete while the server delays writes. */
+    private CompletableFuture<Boolean> acceptsWrites(Connection target, List<?> keys) {
+        CompletableFuture<Boolean> allExecuted = CompletableFuture.completedFuture(true);
         for (Object key : keys) {
-            CompletableFuture<Boolean> one = send(to, OwnCommand.number(CommandType.PFCOUNT, key))
+            CompletableFuture<Boolean> executed = send(target, InternalCommands.number(CommandType.PFCOUNT, key))
                     .handle((count, failure) -> failure == null
                             || String.valueOf(ErrorReplies.of(failure)).startsWith("WRONGTYPE"));
-            ran = ran.thenCombine(one, Boolean::logicalAnd);
+            allExecuted = allExecuted.thenCombine(executed, Boolean::logicalAnd);
         }
-        return ran.thenCompose(all -> (all || shard.closesAtUnknownCommands())
+        return allExecuted.thenCompose(all -> (all || shard.closesAtUnknownCommands())
                 ? CompletableFuture.completedFuture(true)
-                : send(to, OwnCommand.text(CommandType.INFO, "clients"))
+                : send(target, InternalCommands.text(CommandType.INFO, "clients"))
                         .handle((clients, failure) ->
                                 clients == null || new InfoText(clients).number("blocked_clients", 0) == 0));
     }
 
-    private static <T> CompletableFuture<T> send(Connection to, Command<byte[], byte[], T> command) {
+    private static <T> CompletableFuture<T> send(Connection target, Command<byte[], byte[], T> command) {
         AsyncCommand<byte[], byte[], T> reply = new AsyncCommand<>(command);
-        to.write(reply);
+        target.write(reply);
         return reply;
     }
 
-    private synchronized boolean adopt(Object mine, Connection made) {
-        if (trial == mine) {
-            connection = made;
+    private synchronized boolean attachConnection(Object probe, Connection newConnection) {
+        if (currentProbe == probe) {
+            probeConnection = newConnection;
         }
-        return trial == mine;
+        return currentProbe == probe;
     }
 
-    private synchronized void answered(Object mine) {
-        if (trial == mine) {
-            answeredAt = shard.scheduler.now();
+    private synchronized void onProbeSucceeded(Object probe) {
+        if (currentProbe == probe) {
+            probeSucceededAtNanos = shard.scheduler.nowNanos();
         }
     }
 
-    /** The link has answered, or is lost. */
-    synchronized void end() {
-        trial = null;
-        answeredAt = null;
-        if (connection != null) {
-            connection.drop();
-            connection = null;
+    /** Cancels any probe, because the link has replied or is lost. */
+    synchronized void reset() {
+        currentProbe = null;
+        probeSucceededAtNanos = null;
+        if (probeConnection != null) {
+            probeConnection.drop();
+            probeConnection = null;
         }
     }
 }

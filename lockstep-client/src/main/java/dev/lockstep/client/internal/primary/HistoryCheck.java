@@ -1,6 +1,6 @@
 package dev.lockstep.client.internal.primary;
 
-import dev.lockstep.client.internal.call.Witnessed;
+import dev.lockstep.client.internal.call.WitnessCommand;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -9,74 +9,74 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the history in which the commands on one link ran, from the primary's reports before and after them.
+ * Determines under which replication ID ("history") the commands on one connection ran, from the primary's {@code INFO replication} replies
+ * before and after them. Used only for commands whose caller needs that ID.
  *
- * <p>Confined to the link's event loop. The time is an argument.
+ * <p>Confined to the connection's event loop.
  */
 final class HistoryCheck {
     /* A Redis Cluster node keeps its connections while it is demoted and promoted again, with other data. So do other servers, unless
-     * something closes the connections. No report therefore stays valid for ever. But a server executes one connection's commands in
-     * order, and each promotion begins a new history. So a command ran in history H if both the last report before it and the next
-     * report after it show the node as the primary of H.
+     * something closes the connections. No INFO therefore stays valid for ever. But a server executes one connection's commands in order,
+     * and each promotion starts a new ID. So a command ran under ID H if the INFOs before and after it both show the node as the primary of
+     * H.
      *
-     * Witness.believed needs only the report before, if that is younger than the time it takes to demote a node and promote it
-     * again. */
+     * A caller may accept the preceding INFO alone, if it is younger than the time that a demotion and promotion take. */
 
-    private @Nullable ReplicationInfo last; // null if the node did not report that it is a primary
-    private long askedAt;
-    private boolean begun;
-    private final List<Attempt> waiting = new ArrayList<>(); // answered since the last report
+    private @Nullable ReplicationInfo lastInfo; // null if the node did not report that it is a primary
+    private long infoRequestedAtNanos;
+    private boolean initialized;
+    private final List<Attempt> awaitingInfo = new ArrayList<>(); // answered since the last INFO
 
-    /** @param before a moment before the connection is made */
-    HistoryCheck(long before) {
-        askedAt = before;
+    /** @param beforeConnectNanos a moment before the connection is made */
+    HistoryCheck(long beforeConnectNanos) {
+        infoRequestedAtNanos = beforeConnectNanos;
     }
 
-    /** Takes the report from the opening of the link, which counts until the next report. */
-    void begin(@Nullable ReplicationInfo greeting) {
-        if (!begun) {
-            begun = true;
-            last = greeting;
+    /** Uses the handshake's INFO until the next one arrives. */
+    void initialize(@Nullable ReplicationInfo handshakeInfo) {
+        if (!initialized) {
+            initialized = true;
+            lastInfo = handshakeInfo;
         }
     }
 
     /** Whether an INFO must follow this command at once. */
-    boolean needsReport(Witnessed<?, ?, ?> command, long now) {
-        return last == null || !command.believes(now - askedAt);
+    boolean needsInfo(WitnessCommand<?, ?, ?> command, long nowNanos) {
+        return lastInfo == null || !command.acceptsInfoAge(nowNanos - infoRequestedAtNanos);
     }
 
-    /** The command's reply has arrived. False if the caller must not see it before the next report. */
-    boolean answered(Witnessed<?, ?, ?> command, Attempt attempt, long now) {
-        if (attempt.replyError() == null && needsReport(command, now)) {
-            waiting.add(attempt);
+    /** Processes the command's reply. Returns false if its delivery must wait for the next INFO. */
+    boolean tryComplete(WitnessCommand<?, ?, ?> command, Attempt attempt, long nowNanos) {
+        if (attempt.replyError() == null && needsInfo(command, nowNanos)) {
+            awaitingInfo.add(attempt);
             return false;
         }
-        command.executedAt(last, askedAt);
+        command.setPrimaryInfo(lastInfo, infoRequestedAtNanos);
         return true;
     }
 
-    /** Takes the node's report, or null if it refused the INFO. Returns the attempts that can be delivered now, in order. */
-    List<Attempt> reported(@Nullable ReplicationInfo info, long asked) {
-        ReplicationInfo before = last;
-        last = info != null && info.role() == Role.PRIMARY ? info : null;
-        askedAt = asked;
-        boolean same = before != null
-                && last != null
-                && before.position().history().equals(last.position().history());
-        return waiting.isEmpty() ? List.of() : release(same ? last : null);
+    /** Processes an INFO reply, which is null if refused. Returns the attempts that can be delivered now, in order. */
+    List<Attempt> onInfo(@Nullable ReplicationInfo info, long requestedAtNanos) {
+        ReplicationInfo previous = lastInfo;
+        lastInfo = info != null && info.role() == Role.PRIMARY ? info : null;
+        infoRequestedAtNanos = requestedAtNanos;
+        boolean same = previous != null
+                && lastInfo != null
+                && previous.position().history().equals(lastInfo.position().history());
+        return awaitingInfo.isEmpty() ? List.of() : release(same ? lastInfo : null);
     }
 
-    /** The link is lost, so no report will come. Returns the waiting attempts, whose history stays unknown. */
-    List<Attempt> lost() {
+    /** Returns the waiting attempts, whose replication ID stays unknown. */
+    List<Attempt> onLinkLost() {
         return release(null);
     }
 
-    private List<Attempt> release(@Nullable ReplicationInfo at) {
-        List<Attempt> released = List.copyOf(waiting);
-        waiting.clear();
+    private List<Attempt> release(@Nullable ReplicationInfo info) {
+        List<Attempt> released = List.copyOf(awaitingInfo);
+        awaitingInfo.clear();
         for (Attempt attempt : released) {
-            if (attempt.call != null && attempt.call.command instanceof Witnessed<?, ?, ?> command) {
-                command.executedAt(at, askedAt);
+            if (attempt.call != null && attempt.call.command instanceof WitnessCommand<?, ?, ?> command) {
+                command.setPrimaryInfo(info, infoRequestedAtNanos);
             }
         }
         return released;

@@ -5,7 +5,7 @@ import dev.lockstep.client.internal.primary.LaneDecision.State;
 import dev.lockstep.topology.NodeAddress;
 import org.jspecify.annotations.Nullable;
 
-/** Why a primary's lane holds calls, as a clause for exceptions and health checks. */
+/** Describes why calls are queued (held) instead of being sent to a shard's primary, as a clause for exceptions and health checks. */
 final class HoldReason {
 
     private HoldReason() {}
@@ -20,7 +20,7 @@ final class HoldReason {
             String connectError) {
         String name = "shard " + shard.name();
         if (primary == null) {
-            return name + " had no primary" + shard.problem();
+            return name + " had no primary" + shard.discoveryErrorSuffix();
         }
         String subject = "the primary of " + name + " (" + primary + ")";
         if (isolated) {

@@ -20,7 +20,7 @@ public final class IdlePool<T> {
     static final long SURPLUS_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** A connection, and when it was last used. */
-    public record Idle<T>(T connection, long since) {}
+    public record Idle<T>(T connection, long idleSinceNanos) {}
 
     private final Consumer<T> closer;
 
@@ -36,10 +36,10 @@ public final class IdlePool<T> {
     }
 
     /** Closes the connection if the pool is full or closed. */
-    public void offer(T connection, long since) {
+    public void offer(T connection, long idleSinceNanos) {
         synchronized (this) {
             if (!closed && idle.size() < MAX_SIZE) {
-                idle.push(new Idle<>(connection, since));
+                idle.push(new Idle<>(connection, idleSinceNanos));
                 return;
             }
         }
@@ -61,15 +61,17 @@ public final class IdlePool<T> {
         return idle.poll();
     }
 
-    public void evictExpired(long now) {
-        for (T expired = pollExpired(now); expired != null; expired = pollExpired(now)) {
+    public void evictExpired(long nowNanos) {
+        for (T expired = pollExpired(nowNanos); expired != null; expired = pollExpired(nowNanos)) {
             closer.accept(expired);
         }
     }
 
-    private synchronized @Nullable T pollExpired(long now) {
-        long timeout = idle.size() > CORE_SIZE ? SURPLUS_TIMEOUT_NANOS : CORE_TIMEOUT_NANOS;
-        return !idle.isEmpty() && now - idle.getLast().since >= timeout ? idle.removeLast().connection : null;
+    private synchronized @Nullable T pollExpired(long nowNanos) {
+        long timeoutNanos = idle.size() > CORE_SIZE ? SURPLUS_TIMEOUT_NANOS : CORE_TIMEOUT_NANOS;
+        return !idle.isEmpty() && nowNanos - idle.getLast().idleSinceNanos >= timeoutNanos
+                ? idle.removeLast().connection
+                : null;
     }
 
     public void clear() {

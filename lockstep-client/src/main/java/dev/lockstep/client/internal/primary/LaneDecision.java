@@ -3,21 +3,25 @@ package dev.lockstep.client.internal.primary;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a {@link PrimaryLane} does next: a pure function of its state and of what happened.
+ * A transition of the state machine of {@link PrimaryLane}, the owner of the link (connection) to a shard's primary. A pure function of
+ * state and event.
  *
- * <p>The lane holds calls in every state but OPEN and CLOSED. That costs nothing if the primary was only slow. If the primary was dead,
- * a held call can safely go to the next one, while a written call would have an unknown outcome.
+ * <p>The lane holds (queues) calls in every state but OPEN and CLOSED. That costs nothing if the primary was only slow. If the primary was
+ * dead, a held call can safely go to the next one, while a written call would have an unknown outcome.
  */
 record LaneDecision(State next, Action action) {
 
     enum State {
         /** The lane has no link. It waits for the topology to name a primary, or for its next try. */
         ABSENT,
-        /** The lane opens a link, checks the server's role, and fences its former connections there. */
+        /** The lane opens a link, checks the server's role, and kills its former connections there. */
         CONNECTING,
-        /** The lane has a link. The sessions learn what was lost before any call uses it. */
+        /** The lane has a link. Lost writes and rollbacks are reported before any call uses it. */
         PREPARING,
-        /** The lane waits until the primary has deleted the keys that a failover left with old values, and is not isolated. */
+        /**
+         * The lane waits until the keys of lost writes are deleted, and until the primary is not isolated (cut off from sentinels and
+         * replicas).
+         */
         REPAIRING,
         /** Calls go straight to the link. */
         OPEN,
@@ -41,10 +45,11 @@ record LaneDecision(State next, Action action) {
         REPAIR_DUE,
         /** No key is left to delete. */
         REPAIRED,
+        /** No reply has arrived within the socket timeout. */
         SILENCE,
-        /** The silence lasts for seconds, although the server answers elsewhere or slots wait to leave the shard. */
+        /** The link has been unresponsive for seconds, although the server answers elsewhere or slots wait to leave the shard. */
         LONG_SILENCE,
-        /** A silent link has answered. */
+        /** An unresponsive link has replied. */
         REPLY,
         /** The server has refused a call because it is no primary, or has reported that it is a replica. */
         DEMOTED,
@@ -57,7 +62,7 @@ record LaneDecision(State next, Action action) {
         /** Open a link to the topology's primary, in place of any link that is being opened. */
         CONNECT,
         RETRY_LATER,
-        /** Take the new link, and check what its history lacks. */
+        /** Adopt the new link, and determine which writes its server lacks. */
         PREPARE,
         /** Send the deletions, if there are any. */
         REPAIR,
@@ -65,19 +70,19 @@ record LaneDecision(State next, Action action) {
         RELEASE,
         /** Have the topology probe the primary. */
         SUSPECT,
-        /** Ask the old primary for its last position, and give it a moment to answer. */
+        /** Request the old primary's final replication offset, and close the link after a grace period. */
         RETIRE,
         /** Close the link without a grace period. */
         DROP
     }
 
     static LaneDecision of(State state, Event event) {
-        LaneDecision change = event == Event.CLOSE ? to(State.CLOSED, Action.NOTHING) : change(state, event);
-        return change == null ? to(state, Action.NOTHING) : change;
+        LaneDecision transition = event == Event.CLOSE ? to(State.CLOSED, Action.NOTHING) : transition(state, event);
+        return transition == null ? to(state, Action.NOTHING) : transition;
     }
 
     /** Null if the event changes nothing. */
-    private static @Nullable LaneDecision change(State state, Event event) {
+    private static @Nullable LaneDecision transition(State state, Event event) {
         return switch (state) {
             case ABSENT ->
                 switch (event) {
@@ -91,27 +96,27 @@ record LaneDecision(State next, Action action) {
                     case CONNECT_FAILED -> to(State.ABSENT, Action.RETRY_LATER);
                     default -> null;
                 };
-            case PREPARING -> event == Event.PREPARED ? to(State.REPAIRING, Action.REPAIR) : leaveLink(event);
+            case PREPARING -> event == Event.PREPARED ? to(State.REPAIRING, Action.REPAIR) : commonTransition(event);
             case REPAIRING ->
                 switch (event) {
                     case REPAIR_DUE -> to(State.REPAIRING, Action.REPAIR);
                     case REPAIRED -> to(State.OPEN, Action.RELEASE);
                     case SILENCE -> to(State.REPAIRING, Action.SUSPECT);
                     case LONG_SILENCE -> to(State.RETIRING, Action.DROP);
-                    default -> leaveLink(event);
+                    default -> commonTransition(event);
                 };
             case OPEN ->
                 switch (event) {
                     case REPAIR_DUE -> to(State.REPAIRING, Action.REPAIR);
                     case SILENCE, LONG_SILENCE -> to(State.SILENT, Action.SUSPECT);
-                    default -> leaveLink(event);
+                    default -> commonTransition(event);
                 };
             case SILENT ->
                 switch (event) {
                     case REPAIR_DUE -> to(State.REPAIRING, Action.REPAIR);
                     case REPLY -> to(State.OPEN, Action.RELEASE);
                     case LONG_SILENCE -> to(State.RETIRING, Action.DROP);
-                    default -> leaveLink(event);
+                    default -> commonTransition(event);
                 };
             case RETIRING -> event == Event.LINK_LOST ? to(State.CONNECTING, Action.CONNECT) : null;
             case CLOSED -> null;
@@ -119,7 +124,7 @@ record LaneDecision(State next, Action action) {
     }
 
     /** The events that end the use of a link in every state. */
-    private static @Nullable LaneDecision leaveLink(Event event) {
+    private static @Nullable LaneDecision commonTransition(Event event) {
         return switch (event) {
             case OTHER_PRIMARY, DEMOTED -> to(State.RETIRING, Action.RETIRE);
             case LINK_LOST -> to(State.CONNECTING, Action.CONNECT);

@@ -1,8 +1,8 @@
 package dev.lockstep.client.internal.primary;
 
-import dev.lockstep.client.internal.history.Mark;
-import dev.lockstep.client.internal.link.Landing;
+import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
@@ -11,145 +11,154 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** What a lane remembers from one link to the next: the last primary, and the marks without a position. Thread-safe. */
+/**
+ * The state that survives a reconnect to a shard's primary: the identity and replication state of the last primary, and the unresolved
+ * marks. A mark is a placeholder for the replication position of some commands. The next INFO normally resolves it; after a link
+ * (connection) is lost, the next link has to. Thread-safe.
+ */
 final class LastPrimary {
 
-    private @Nullable String process;
+    private @Nullable String serverId;
     private @Nullable NodeAddress address;
-    private @Nullable ReplicationInfo info;
-    private @Nullable Position end;
-    private int names;
-    private final List<PrimaryTraffic> ended = new ArrayList<>();
-    private final List<Mark> executed = new ArrayList<>();
-    private final List<Mark> awaited = new ArrayList<>();
+    private @Nullable ReplicationInfo lastInfo;
+    private @Nullable Position finalPosition;
+    private int generatedIdCount;
+    private final List<PrimaryLinkHandler> lostHandlers = new ArrayList<>();
+    private final List<PositionMark> executedMarks = new ArrayList<>();
+    private final List<PositionMark> nextPrimaryMarks = new ArrayList<>();
 
-    /** Whether this process was the last primary. */
-    synchronized boolean was(String other) {
-        return other.equals(process);
+    synchronized boolean hasServerId(String other) {
+        return other.equals(serverId);
     }
 
     /**
-     * The name of the primary that a new link has found. Without a run ID and a history, each link may have found another one. A
-     * process that was demoted and promoted again gets a new name, since it may have other data now.
+     * Assigns a server ID to the primary that a new link has reached. Without a run ID and a replication ID, each link may have reached
+     * another server. A process that was demoted and promoted again gets a new ID, since it may have other data now.
      */
-    synchronized String processOf(Landing landing) {
-        if (process != null && landing.isNamed(process)) {
-            return wasDemoted(landing.standing().info()) ? landing.newName(++names) : process;
+    synchronized String assignServerId(ReachedServer server) {
+        if (serverId != null && server.hasServerId(serverId)) {
+            return wasDemoted(server.standing().info()) ? server.derivedServerId(++generatedIdCount) : serverId;
         }
-        String runId = landing.runId();
+        String runId = server.runId();
         if (runId != null) {
             return runId;
         }
-        boolean same = info != null
-                && info.position().history().equals(landing.standing().history());
-        return same && process != null ? process : "nameless-" + ++names;
+        boolean same = lastInfo != null
+                && lastInfo.position().history().equals(server.standing().history());
+        return same && serverId != null ? serverId : "nameless-" + ++generatedIdCount;
     }
 
-    /** Remembers the mark of a command that the last primary executed on another connection while the lane had no link. */
-    synchronized Mark executed(Mark mark) {
-        executed.add(mark);
+    /** Remembers the mark of a command that the last primary executed on another connection while the shared link was down. */
+    synchronized PositionMark addExecutedMark(PositionMark mark) {
+        executedMarks.add(mark);
         return mark;
     }
 
     /** Remembers a mark that stands for the data with which the next primary begins. */
-    synchronized Mark awaitNext(Mark mark) {
-        awaited.add(mark);
+    synchronized PositionMark addNextPrimaryMark(PositionMark mark) {
+        nextPrimaryMarks.add(mark);
         return mark;
     }
 
-    synchronized void linkEnded(PrimaryTraffic traffic) {
-        ended.add(traffic);
+    synchronized void onLinkLost(PrimaryLinkHandler handler) {
+        lostHandlers.add(handler);
     }
 
     /** The last primary, if a link to it ended before it had reported the position of its last commands; null otherwise. */
-    synchronized @Nullable NodeAddress withUnknownEnd() {
-        return ended.stream().anyMatch(PrimaryTraffic::hasOpenMarks) ? address : null;
+    synchronized @Nullable NodeAddress addressIfFinalPositionUnknown() {
+        return lostHandlers.stream().anyMatch(PrimaryLinkHandler::hasUnresolvedMarks) ? address : null;
     }
 
     /**
-     * Takes the last primary's report from a new connection. The report covers all that it executed on the lost links.
+     * Records the last primary's position from a new connection to it. That covers all that it executed on the lost links.
      *
-     * @param late whether the lane has gone on without the report
+     * @param isTooLate whether the client has stopped waiting for this position
      */
-    synchronized void askedAgain(Landing asked, BooleanSupplier late) {
-        ReplicationInfo before = info;
-        ReplicationInfo now = asked.standing().info();
-        if (!late.getAsBoolean() && process != null && asked.isNamed(process) && before != null && now != null) {
-            end = wasDemoted(now) ? PrimaryTraffic.end(before.position(), now) : now.position();
+    synchronized void recordFinalPosition(ReachedServer server, BooleanSupplier isTooLate) {
+        ReplicationInfo before = lastInfo;
+        ReplicationInfo current = server.standing().info();
+        if (!isTooLate.getAsBoolean()
+                && serverId != null
+                && server.hasServerId(serverId)
+                && before != null
+                && current != null) {
+            finalPosition = wasDemoted(current)
+                    ? PrimaryLinkHandler.finalPositionAsPrimary(before.position(), current)
+                    : current.position();
         }
     }
 
-    /** Takes a later report of the last primary's process; see {@link PrimaryTraffic#wasDemoted}. */
+    /** Whether a later INFO of the same process shows that it is a replica, or has been one meanwhile. */
     synchronized boolean wasDemoted(@Nullable ReplicationInfo later) {
-        return info != null && later != null && PrimaryTraffic.wasDemoted(info.position(), later);
+        return lastInfo != null && later != null && PrimaryLinkHandler.wasDemoted(lastInfo.position(), later);
     }
 
-    /** Remembers the primary's latest report, and returns the one before. */
-    synchronized @Nullable ReplicationInfo reported(ReplicationInfo latest) {
-        ReplicationInfo previous = info;
-        info = latest;
+    /** Stores the primary's latest INFO, and returns the previous one. */
+    synchronized @Nullable ReplicationInfo updateInfo(ReplicationInfo latest) {
+        ReplicationInfo previous = lastInfo;
+        lastInfo = latest;
         return previous;
     }
 
-    /** Makes the new link's process the last primary, and hands out what was open. */
+    /** Makes the new link's server the last primary, and returns the unresolved state. */
     synchronized Change changeTo(NodeLink next) {
-        boolean sameProcess = was(next.identity.process());
-        boolean knownToDiffer = !sameProcess && (next.identity.runId() != null || next.greeting != null);
+        boolean sameProcess = hasServerId(next.identity.serverId());
+        boolean knownToDiffer = !sameProcess && (next.identity.runId() != null || next.initialReplicationInfo != null);
         Change change = new Change(
-                List.copyOf(ended),
-                List.copyOf(executed),
-                List.copyOf(awaited),
+                List.copyOf(lostHandlers),
+                List.copyOf(executedMarks),
+                List.copyOf(nextPrimaryMarks),
                 knownToDiffer ? address : null,
-                sameProcess ? info : null,
-                end);
-        end = null;
-        ended.clear();
-        executed.clear();
-        awaited.clear();
-        process = next.identity.process();
+                sameProcess ? lastInfo : null,
+                finalPosition);
+        finalPosition = null;
+        lostHandlers.clear();
+        executedMarks.clear();
+        nextPrimaryMarks.clear();
+        serverId = next.identity.serverId();
         address = next.address;
-        info = next.greeting;
+        lastInfo = next.initialReplicationInfo;
         return change;
     }
 
     /**
      * The change from the lost links to a new one.
      *
-     * @param from the former primary; null unless the process is known to be another one
+     * @param formerPrimary the former primary; null unless the process is known to be another one
      * @param previous the last report of the same process; null if the process is another one
-     * @param end covers all that the former primary executed on the lost links; null if that is unknown
+     * @param finalPosition covers all that the former primary executed on the lost links; null if that is unknown
      */
     record Change(
-            List<PrimaryTraffic> ended,
-            List<Mark> executed,
-            List<Mark> awaited,
-            @Nullable NodeAddress from,
+            List<PrimaryLinkHandler> lostHandlers,
+            List<PositionMark> executedMarks,
+            List<PositionMark> nextPrimaryMarks,
+            @Nullable NodeAddress formerPrimary,
             @Nullable ReplicationInfo previous,
-            @Nullable Position end) {
+            @Nullable Position finalPosition) {
 
         /**
-         * Returns whether reads got a position that may be too low; see {@link PrimaryTraffic#settleAll}.
+         * Resolves all marks. Returns whether some reads got only the last known position, which may be too low.
          *
-         * @param greeting the new primary's first report; null if it shows no history
-         * @param afterwards covers everything that the new primary has executed until now
+         * @param initialInfo the new primary's INFO from the handshake; null if it reports no replication ID
+         * @param currentMark covers everything that the new primary has executed so far
          */
-        boolean settleMarks(@Nullable ReplicationInfo greeting, Mark afterwards) {
+        boolean resolveMarks(@Nullable ReplicationInfo initialInfo, PositionMark currentMark) {
             // The same process still holds all that it executed.
-            Position covers = previous == null || greeting == null ? end : greeting.position();
-            boolean tooLow = false;
-            for (PrimaryTraffic old : ended) {
-                tooLow |= old.settleAll(covers);
+            Position upperBound = previous == null || initialInfo == null ? finalPosition : initialInfo.position();
+            boolean mayBeTooLow = false;
+            for (PrimaryLinkHandler old : lostHandlers) {
+                mayBeTooLow |= old.resolveAllMarks(upperBound);
             }
-            // A command on another connection may have run after the greeting, but not after the next INFO.
-            for (Mark mark : executed) {
-                if (previous == null && greeting != null) {
-                    mark.settle(null);
+            // A command on another connection may have run after the handshake, but not after the next INFO.
+            for (PositionMark mark : executedMarks) {
+                if (previous == null && initialInfo != null) {
+                    mark.resolve(null);
                 } else {
-                    afterwards.whenSettled(() -> mark.settleLike(afterwards));
+                    currentMark.whenResolved(() -> mark.resolveFrom(currentMark));
                 }
             }
-            awaited.forEach(mark -> afterwards.whenSettled(() -> mark.settleLike(afterwards)));
-            return tooLow;
+            nextPrimaryMarks.forEach(mark -> currentMark.whenResolved(() -> mark.resolveFrom(currentMark)));
+            return mayBeTooLow;
         }
     }
 }

@@ -4,13 +4,13 @@ import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.link.Attempt;
 
 /**
- * What becomes of an unanswered call when its connection to the primary is lost: a pure function.
+ * What to do with an unanswered call when its connection to the primary is lost: a pure function.
  *
- * <p>A written command may still wait in the socket of a frozen server. So the lane <em>fences</em> the connection after an unanswered
- * write: it kills the connection on that server before it sends anything newer there.
+ * <p>A written command may still wait in the socket of a frozen server. So after an unanswered write the client <em>fences</em> the
+ * connection: it kills it on that server before sending anything newer there.
  */
 enum LossOutcome {
-    /** The call goes to the head of the held calls. No server has executed it, or it is a read. */
+    /** The call is retried before all queued calls. No server has executed it, or it is a read. */
     SEND_AGAIN,
     /** The same, with a fence. If the call then times out, its outcome is unknown. */
     FENCE_AND_REPEAT,
@@ -51,7 +51,7 @@ enum LossOutcome {
         return of(kind, attempt.mayHaveBeenSent(), call.isDone());
     }
 
-    boolean fences() {
+    boolean needsFence() {
         return this != SEND_AGAIN && this != FORGET;
     }
 }

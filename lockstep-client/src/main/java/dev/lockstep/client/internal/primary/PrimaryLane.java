@@ -4,14 +4,14 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.Failover;
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.call.HeldBounds;
-import dev.lockstep.client.internal.call.HeldCalls;
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.call.HeldCallLimits;
+import dev.lockstep.client.internal.call.HeldCallQueue;
+import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.link.Attempt;
-import dev.lockstep.client.internal.link.Fence;
-import dev.lockstep.client.internal.link.Landing;
+import dev.lockstep.client.internal.link.ConnectionFence;
 import dev.lockstep.client.internal.link.LinkIdentity;
 import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.primary.LaneDecision.Action;
 import dev.lockstep.client.internal.primary.LaneDecision.Event;
@@ -36,180 +36,184 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The lane to a shard's primary: one shared link, and the calls that are held while there is none. Thread-safe.
+ * Sends calls to a shard's primary over one shared link (connection), reconnects after a failover, and holds (queues) calls meanwhile.
+ * Calls keep their order, even when held or retried. Thread-safe.
  *
- * <p>The lane sends calls in the order they came, also after it has held or repeated them. {@link LaneDecision} decides what the lane
- * does next, and {@link LossOutcome} decides what becomes of the calls on a lost link.
+ * <p>{@link LaneDecision} is the state machine, and {@link LossOutcome} decides what happens to the calls on a lost link. A mark is a
+ * placeholder for the primary's replication position, resolved by the next INFO. To fence a connection is to kill it on the server, so that
+ * its unanswered writes cannot run late.
  */
 public final class PrimaryLane {
 
     private static final Logger log = LoggerFactory.getLogger(PrimaryLane.class);
 
-    /** How long calls wait after a proxy has had no server for one. */
-    private static final long PROXY_PAUSE = TimeUnit.MILLISECONDS.toNanos(100);
+    /** How long calls wait after a proxy has reported an unavailable backend. */
+    private static final long PROXY_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final ShardContext shard;
     private final PrimaryLaneOwner owner;
-    private final Fence fence = new Fence();
-    private final HeldCalls held;
+    private final ConnectionFence fence = new ConnectionFence();
+    private final HeldCallQueue heldCalls;
 
-    // Written under the lock. Callers read "open" without it, which is the link in the state OPEN and null otherwise.
-    private volatile @Nullable NodeLink open;
+    // Written under the lock. Callers read openLink without it: the link in the state OPEN, and null otherwise.
+    private volatile @Nullable NodeLink openLink;
     private volatile @Nullable NodeLink link;
-    private volatile @Nullable PrimaryTraffic traffic;
+    private volatile @Nullable PrimaryLinkHandler handler;
     private volatile State state = State.ABSENT;
     private volatile @Nullable NodeAddress target;
-    private volatile String problem = "";
+    private volatile String connectError = "";
     private volatile boolean isolated;
 
-    private final LastPrimary last = new LastPrimary();
+    private final LastPrimary lastPrimary = new LastPrimary();
     private final PrimaryOpener opener;
 
-    private final ProxyRefusals proxy = new ProxyRefusals();
+    private final ProxyRefusals proxyRefusals = new ProxyRefusals();
 
     /** Calls that the present link's server has refused. They go before the link's other calls when the link ends. */
     @GuardedBy("this")
-    private final List<Call> refused = new ArrayList<>();
+    private final List<Call> refusedCalls = new ArrayList<>();
 
     @GuardedBy("this")
-    private int openings;
+    private int connectCount;
 
     @GuardedBy("this")
     private int failures;
 
     @GuardedBy("this")
-    private int evacuations;
+    private int slotDrainCount;
 
     /** Whether the lane was closed because its shard has left the deployment, so that other shards get its calls. */
     @GuardedBy("this")
-    private boolean dissolved;
+    private boolean shardRemoved;
 
     @GuardedBy("this")
-    private long holdingSince;
+    private long holdingSinceNanos;
 
     public PrimaryLane(ShardContext shard, PrimaryLaneOwner owner, Limits limits) {
         this.shard = shard;
         this.owner = owner;
-        this.opener = new PrimaryOpener(shard, fence, last, this::failRepeatedWrites);
-        this.held = new HeldCalls(new HeldBounds(limits));
-        this.holdingSince = shard.scheduler.now();
+        this.opener = new PrimaryOpener(shard, fence, lastPrimary, this::failRepeatedWrites);
+        this.heldCalls = new HeldCallQueue(new HeldCallLimits(limits));
+        this.holdingSinceNanos = shard.scheduler.nowNanos();
     }
 
     /** Changes the state as {@link LaneDecision} says, and carries out its action. Nothing else sets the state. */
     @GuardedBy("this")
-    private Action on(Event event) {
+    private Action transition(Event event) {
         LaneDecision decision = LaneDecision.of(state, event);
         if (state == State.OPEN && decision.next() != State.OPEN) {
-            open = null;
-            holdingSince = shard.scheduler.now();
+            openLink = null;
+            holdingSinceNanos = shard.scheduler.nowNanos();
         }
         state = decision.next();
         switch (decision.action()) {
             case CONNECT -> connect(Objects.requireNonNull(target));
-            case RETRY_LATER -> shard.scheduler.later(opener.pauseAfter(failures++), this::retry);
+            case RETRY_LATER -> shard.scheduler.schedule(opener.retryDelayNanos(failures++), this::retry);
             case REPAIR -> {
-                if (!isolated && owner.repairOn(link())) {
-                    on(Event.REPAIRED);
+                if (!isolated && owner.sendRepairs(requireLink())) {
+                    transition(Event.REPAIRED);
                 }
             }
-            case RELEASE -> release(link());
-            case SUSPECT -> shard.suspect(link().address, "no answer within the socket timeout");
+            case RELEASE -> sendHeldCalls(requireLink());
+            case SUSPECT -> shard.requestProbe(requireLink().address, "no answer within the socket timeout");
             case RETIRE -> {
-                Objects.requireNonNull(traffic).askLastPosition(link());
-                link().retire(PrimaryOpener.GRACE, shard.answersProbes(link().address));
+                Objects.requireNonNull(handler).requestFinalPosition(requireLink());
+                requireLink()
+                        .closeGracefully(
+                                PrimaryOpener.FORMER_PRIMARY_GRACE_NANOS, shard.isReachable(requireLink().address));
             }
             case DROP -> {
                 log.info("{} has not answered for seconds; closing this connection", link);
-                link().retire();
+                requireLink().closeGracefully();
             }
-            case PREPARE, NOTHING -> {} // opened() prepares the link, since listeners must not run under the lock
+            case PREPARE, NOTHING -> {} // onOpened() prepares the link, since listeners must not run under the lock
         }
         return decision.action();
     }
 
     /** Ignores the events of a link that the lane does not use. */
-    private synchronized void on(Event event, NodeLink from) {
-        if (from == link) {
-            on(event);
+    private synchronized void transition(Event event, NodeLink source) {
+        if (source == link) {
+            transition(event);
         }
     }
 
-    private NodeLink link() {
+    private NodeLink requireLink() {
         return Objects.requireNonNull(link);
     }
 
     /** Sends the call, or holds it until there is a primary. */
     public void submit(Call call) {
-        NodeLink now = open;
-        if (now == null || !sendOn(now, call)) {
+        NodeLink current = openLink;
+        if (current == null || !sendOn(current, call)) {
             hold(call);
         }
     }
 
     /** Sends the calls of one caller, together if possible. None of them may continue a scan. */
     public void submitAll(List<Call> calls) {
-        NodeLink now = open;
-        if (now == null || !now.sendAll(calls)) {
+        NodeLink current = openLink;
+        if (current == null || !current.sendAll(calls)) {
             calls.forEach(this::submit);
         }
     }
 
     /** False if the link is lost. */
-    private boolean sendOn(NodeLink to, Call call) {
-        String begunOn = call.boundTo;
-        if (begunOn != null && !begunOn.equals(to.identity.process())) {
-            String why = call.name()
+    private boolean sendOn(NodeLink targetLink, Call call) {
+        String scanServerId = call.scanServerId;
+        if (scanServerId != null && !scanServerId.equals(targetLink.identity.serverId())) {
+            String reason = call.name()
                     + " was not sent: its cursor belongs to a former primary and is not valid on the present one, "
-                    + to.address + ". Begin the iteration again";
-            shard.scheduler.later(0, () -> call.fail(new NotSentException(why)));
+                    + targetLink.address + ". Begin the iteration again";
+            shard.scheduler.schedule(0, () -> call.fail(new NotSentException(reason)));
             return true;
         }
-        return to.send(call);
+        return targetLink.send(call);
     }
 
     private synchronized void hold(Call call) {
-        NodeLink now = state == State.SILENT && proxy.mayPass(call) ? link : open;
-        if (now != null && sendOn(now, call)) {
+        NodeLink current = state == State.SILENT && proxyRefusals.tryBypass(call) ? link : openLink;
+        if (current != null && sendOn(current, call)) {
             return; // the lane has opened meanwhile, or holds only other keys
         }
 
-        if (dissolved) {
-            owner.passOn(call);
+        if (shardRemoved) {
+            owner.forwardToSlotOwner(call);
         } else if (state == State.CLOSED) {
             refuse(call, "this Lockstep is closed");
         } else {
-            String full = held.add(call);
-            if (full == null) {
-                shard.counters.held.add(call.rerouted ? 0 : 1);
+            String rejection = heldCalls.add(call);
+            if (rejection == null) {
+                shard.counters.callsHeld.add(call.rerouted ? 0 : 1);
             } else {
-                refuse(call, "there is no primary, and " + full);
+                refuse(call, "there is no primary, and " + rejection);
             }
         }
     }
 
     /** Fails the call on the timer thread, since the application's callbacks must not run under a lock. */
-    private void refuse(Call call, String why) {
-        shard.scheduler.later(0, () -> call.refuse(why));
+    private void refuse(Call call, String reason) {
+        shard.scheduler.schedule(0, () -> call.refuse(reason));
     }
 
     /** Why calls are held, for the message of an exception. */
-    public String trouble() {
-        return HoldReason.describe(shard, state, target, isolated, proxy.error(), problem);
+    public String waitReason() {
+        return HoldReason.describe(shard, state, target, isolated, proxyRefusals.error(), connectError);
     }
 
     /** A mark that covers everything that this process has executed, on any connection; null if another process is the primary. */
     @Nullable
-    public synchronized Mark nowOn(String process) {
+    public synchronized PositionMark currentMarkOn(String serverId) {
         if (link != null) {
-            return link().identity.process().equals(process) ? now() : null;
+            return requireLink().identity.serverId().equals(serverId) ? currentMark() : null;
         }
-        return last.was(process) ? last.executed(betweenLinks()) : null;
+        return lastPrimary.hasServerId(serverId) ? lastPrimary.addExecutedMark(markBetweenLinks()) : null;
     }
 
-    /** The {@link LinkIdentity#process} of the lane's link; null without a link. */
-    public @Nullable String process() {
-        NodeLink now = link;
-        return now == null ? null : now.identity.process();
+    /** The ID of the connected server process; null without a link. */
+    public @Nullable String serverId() {
+        NodeLink current = link;
+        return current == null ? null : current.identity.serverId();
     }
 
     /** Whether {@code holdWhenIsolated} is in effect. The primary's replies then prove nothing about freshness. */
@@ -218,84 +222,85 @@ public final class PrimaryLane {
     }
 
     /** Whether calls go to this process now. */
-    public boolean isOpenTo(String process) {
-        NodeLink now = open;
-        return now != null && now.identity.process().equals(process);
+    public boolean isOpenTo(String serverId) {
+        NodeLink current = openLink;
+        return current != null && current.identity.serverId().equals(serverId);
     }
 
-    /** Admits a further connection to the primary if it has found the same server as the lane's link; see {@code LinkOpener.Check}. */
-    public @Nullable String admit(Landing landing) {
-        NodeLink now = link;
-        return now != null && opener.isBeside(now, landing) ? now.identity.process() : null;
+    /** Returns the server ID if an additional connection has reached the same server as the lane's link; null otherwise. */
+    public @Nullable String verifyServer(ReachedServer server) {
+        NodeLink current = link;
+        return current != null && opener.verifySameServer(current, server) ? current.identity.serverId() : null;
     }
 
     /** A mark that covers everything that the primary has executed. Without a link, it covers what the next primary begins with. */
-    public synchronized Mark now() {
-        PrimaryTraffic of = traffic;
-        return of != null ? of.now(link()) : last.awaitNext(betweenLinks());
+    public synchronized PositionMark currentMark() {
+        PrimaryLinkHandler linkHandler = handler;
+        return linkHandler != null
+                ? linkHandler.acquireMark(requireLink())
+                : lastPrimary.addNextPrimaryMark(markBetweenLinks());
     }
 
     /** A mark after every mark of the last link, and before every mark of the next. */
     @GuardedBy("this")
-    private Mark betweenLinks() {
-        return new Mark(state == State.CONNECTING ? openings - 1 : openings, Long.MAX_VALUE);
+    private PositionMark markBetweenLinks() {
+        return new PositionMark(state == State.CONNECTING ? connectCount - 1 : connectCount, Long.MAX_VALUE);
     }
 
-    /** Counts the groups of slots that wait to leave the shard. While any waits, the lane does not keep a silent link for long. */
-    public synchronized void evacuating(int more) {
-        evacuations += more;
+    /** Counts the groups of slots that wait to leave the shard. While any waits, an unresponsive link is closed sooner. */
+    public synchronized void adjustSlotDrainCount(int delta) {
+        slotDrainCount += delta;
     }
 
     /** Takes these held calls out, in order. Null while there is a link, from which earlier calls may still come back. */
-    public synchronized @Nullable List<Call> takeHeld(Predicate<Call> which) {
-        return link == null ? held.remove(which) : null;
+    public synchronized @Nullable List<Call> removeHeldIfDisconnected(Predicate<Call> filter) {
+        return link == null ? heldCalls.remove(filter) : null;
     }
 
     /** Takes these held calls out. Only for calls that have no order to keep. */
-    public synchronized List<Call> removeHeld(Predicate<Call> which) {
-        return held.remove(which);
+    public synchronized List<Call> removeHeld(Predicate<Call> filter) {
+        return heldCalls.remove(filter);
     }
 
-    /** The link, if it answers or redirects each call in turn; null if there is none, or if the lane keeps calls back. */
+    /** The open link; null if there is none, or if refused calls wait for a retry. */
     @Nullable
-    public synchronized NodeLink steady() {
-        return refused.isEmpty() ? open : null;
+    public synchronized NodeLink stableLink() {
+        return refusedCalls.isEmpty() ? openLink : null;
     }
 
-    /** Makes the link ask for the position with every batch, for a while. */
-    public void demand() {
-        withOpenLink(PrimaryTraffic::demand);
+    /** Appends an INFO to every batch for a while, so that marks resolve without delay. */
+    public void trackPositionEagerly() {
+        withOpenLink(PrimaryLinkHandler::trackPositionEagerly);
     }
 
-    /** Makes the link ask for the position now. */
-    public void sample() {
-        withOpenLink(PrimaryTraffic::sample);
+    /** Sends an INFO now. */
+    public void requestPosition() {
+        withOpenLink(PrimaryLinkHandler::requestPosition);
     }
 
     /** Makes the link send a PING. */
     public void ping() {
-        withOpenLink(PrimaryTraffic::ping);
+        withOpenLink(PrimaryLinkHandler::ping);
     }
 
-    /** Whether the link has answered a PING lately. */
-    public boolean answersPings() {
-        PrimaryTraffic of = traffic;
-        return of != null && of.answersPings();
+    public boolean hasRecentPong() {
+        PrimaryLinkHandler linkHandler = handler;
+        return linkHandler != null && linkHandler.hasRecentPong();
     }
 
-    private void withOpenLink(BiConsumer<PrimaryTraffic, NodeLink> what) {
-        NodeLink to = open;
-        PrimaryTraffic of = traffic;
-        if (to != null && of != null) {
-            what.accept(of, to);
+    private void withOpenLink(BiConsumer<PrimaryLinkHandler, NodeLink> action) {
+        NodeLink targetLink = openLink;
+        PrimaryLinkHandler linkHandler = handler;
+        if (targetLink != null && linkHandler != null) {
+            action.accept(linkHandler, targetLink);
         }
     }
 
     /** The primary's address while the lane is open; null otherwise. */
     @Nullable
-    public NodeAddress address() {
-        NodeLink to = open;
-        return to == null ? null : to.address;
+    public NodeAddress openAddress() {
+        NodeLink targetLink = openLink;
+        return targetLink == null ? null : targetLink.address;
     }
 
     /** The primary that the topology named last; null before the first. */
@@ -304,265 +309,278 @@ public final class PrimaryLane {
         return target;
     }
 
-    public synchronized void primaryIs(Node node) {
-        boolean other = opener.isReplacedBy(node, link) || !node.address().equals(target);
+    public synchronized void setPrimary(Node node) {
+        boolean changed =
+                opener.updateTopologyPrimary(node, link) || !node.address().equals(target);
         target = node.address();
         failures = 0;
-        on(other ? Event.OTHER_PRIMARY : Event.SAME_PRIMARY);
-        if (isolated != shard.mustHoldFor(node.address())) {
+        transition(changed ? Event.OTHER_PRIMARY : Event.SAME_PRIMARY);
+        if (isolated != shard.isBlockedByIsolation(node.address())) {
             isolated = !isolated;
-            on(Event.REPAIR_DUE);
+            transition(Event.REPAIR_DUE);
         }
-        if (last.wasDemoted(node.info())) {
-            sample(); // or an idle link would learn that with its next write, which would then be in doubt
+        if (lastPrimary.wasDemoted(node.info())) {
+            requestPosition(); // or an idle link would notice only at its next write, whose outcome would then be
+            // uncertain
         }
     }
 
-    /** A proxy has no server for the call. The lane holds all calls for a moment, so that they keep their order. */
-    void waitForProxy(Call call, String error, NodeLink from) {
+    /** Handles a proxy's error about an unavailable backend. Calls are held briefly, so that they keep their order. */
+    void waitForProxy(Call call, String error, NodeLink source) {
         synchronized (this) {
-            call.takeBack();
-            if (refused.isEmpty()) {
-                shard.scheduler.later(PROXY_PAUSE, () -> askProxy(from));
+            call.markUnsent();
+            if (refusedCalls.isEmpty()) {
+                shard.scheduler.schedule(PROXY_RETRY_NANOS, () -> probeProxy(source));
             }
-            refused.add(call);
-            if (state != State.OPEN && proxy.error() == null) {
-                proxy.holdAll();
+            refusedCalls.add(call);
+            if (state != State.OPEN && proxyRefusals.error() == null) {
+                proxyRefusals.blockAll();
             }
-            proxy.add(call, error);
-            on(Event.SILENCE, from);
+            proxyRefusals.add(call, error);
+            transition(Event.SILENCE, source);
         }
-        shard.counters.retried.increment();
+        shard.counters.callsRetried.increment();
     }
 
     /** Opens the lane once the proxy is worth another try. Its replies come after those of all calls in flight. */
-    private void askProxy(NodeLink to) {
+    private void probeProxy(NodeLink targetLink) {
         List<ByteBuffer> keys;
         synchronized (this) {
-            keys = to == link ? proxy.keysToAsk(Stream.concat(refused.stream(), held.stream())) : List.of();
+            keys = targetLink == link
+                    ? proxyRefusals.keysToProbe(Stream.concat(refusedCalls.stream(), heldCalls.stream()))
+                    : List.of();
         }
-        proxy.ask(to, keys, () -> answering(to), () -> shard.scheduler.later(PROXY_PAUSE, () -> askProxy(to)));
+        proxyRefusals.probe(
+                targetLink,
+                keys,
+                () -> onResponsive(targetLink),
+                () -> shard.scheduler.schedule(PROXY_RETRY_NANOS, () -> probeProxy(targetLink)));
     }
 
-    void answeredWithoutHistory(Call call) {
-        proxy.served(call::keys);
+    void onProxyReply(Call call) {
+        proxyRefusals.onBackendReply(call::keys);
     }
 
-    /** A server without a history says that it is a replica. */
-    void demoted(NodeLink from) {
-        on(Event.DEMOTED, from);
+    /** Called when a server that reports no replication ID has become a replica. */
+    void onDemoted(NodeLink source) {
+        transition(Event.DEMOTED, source);
     }
 
     /** The server has refused the call because it is no primary, or has answered a read as a replica. */
-    void takeBack(Call call, @Nullable String error, NodeLink from) {
+    void retryAfterDemotion(Call call, @Nullable String error, NodeLink source) {
         synchronized (this) {
-            call.takeBack();
-            refused.add(call);
-            on(Event.DEMOTED, from);
+            call.markUnsent();
+            refusedCalls.add(call);
+            transition(Event.DEMOTED, source);
         }
-        shard.counters.retried.increment();
-        shard.suspect(from.address, error == null ? "it says that it is a replica" : error);
+        shard.counters.callsRetried.increment();
+        shard.requestProbe(source.address, error == null ? "it says that it is a replica" : error);
     }
 
-    /** The link's server has answered an {@code INFO replication}. */
-    void reported(NodeLink from, ReplicationInfo info, boolean showsDemotion, long askedAt) {
-        shard.heard(from.address, info, Role.PRIMARY);
+    void onReplicationInfo(NodeLink source, ReplicationInfo info, boolean showsDemotion, long requestedAtNanos) {
+        shard.reportIfUnexpected(source.address, info, Role.PRIMARY);
         ReplicationInfo previous;
         synchronized (this) {
-            if (from != link) {
+            if (source != link) {
                 return;
             }
             if (showsDemotion) {
                 // It may have answered the last reads as a replica, with writes of the next primary that no mark
                 // covers.
-                shard.history.requireOfReplicas(last.awaitNext(betweenLinks()));
-                if (on(Event.DEMOTED) == Action.RETIRE) {
-                    log.info("{} of shard {} is no longer a primary", from.address, shard.name());
+                shard.history.raiseReplicaFloor(lastPrimary.addNextPrimaryMark(markBetweenLinks()));
+                if (transition(Event.DEMOTED) == Action.RETIRE) {
+                    log.info("{} of shard {} is no longer a primary", source.address, shard.name());
                 }
                 return;
             }
-            previous = last.reported(info);
+            previous = lastPrimary.updateInfo(info);
         }
-        owner.follow(previous, info);
-        shard.history.renewDeadMarks(this::now);
+        owner.onPrimaryInfo(previous, info);
+        shard.history.replaceUnreachableMarks(this::currentMark);
         if (!isolated) {
-            shard.history.samples().add(askedAt, info.position());
+            shard.history.samples().add(requestedAtNanos, info.position());
         }
     }
 
-    synchronized void silent(NodeLink from, long forNanos, boolean dropped) {
-        boolean tooLong = dropped || (forNanos > ShardContext.HALF_OPEN_AFTER && evacuations > 0);
-        on(tooLong ? Event.LONG_SILENCE : Event.SILENCE, from);
+    synchronized void onUnresponsive(NodeLink source, long durationNanos, boolean halfOpen) {
+        boolean tooLong = halfOpen || (durationNanos > ShardContext.HALF_OPEN_AFTER_NANOS && slotDrainCount > 0);
+        transition(tooLong ? Event.LONG_SILENCE : Event.SILENCE, source);
     }
 
-    void answering(NodeLink from) {
-        on(Event.REPLY, from);
+    void onResponsive(NodeLink source) {
+        transition(Event.REPLY, source);
     }
 
-    public synchronized void repairDue() {
-        on(Event.REPAIR_DUE);
+    public synchronized void onRepairDue() {
+        transition(Event.REPAIR_DUE);
     }
 
     /** Fences another connection to the primary, which has ended with an unanswered write. */
     public synchronized void fence(LinkIdentity other) {
-        fence.unanswered(other);
-        NodeLink to = open;
-        if (to != null) {
-            fence.close(to);
+        fence.add(other);
+        NodeLink targetLink = openLink;
+        if (targetLink != null) {
+            fence.killOldConnections(targetLink);
         }
     }
 
     @GuardedBy("this")
-    private void release(NodeLink to) {
-        fence.close(to);
-        held.addFirst(List.copyOf(refused));
-        refused.clear();
-        proxy.release();
-        held.drain(call -> sendOn(to, call));
-        open = to;
+    private void sendHeldCalls(NodeLink targetLink) {
+        fence.killOldConnections(targetLink);
+        heldCalls.addFirst(List.copyOf(refusedCalls));
+        refusedCalls.clear();
+        proxyRefusals.release();
+        heldCalls.drain(call -> sendOn(targetLink, call));
+        openLink = targetLink;
     }
 
-    void lost(NodeLink from, PrimaryTraffic of, List<Attempt> attempts) {
+    void onLinkLost(NodeLink source, PrimaryLinkHandler linkHandler, List<Attempt> attempts) {
         RecoveredCalls recovered = RecoveredCalls.of(attempts, shard);
-        List<Call> again;
+        List<Call> toRetry;
         synchronized (this) {
-            if (recovered.fence()) {
-                fence.unanswered(from.identity);
+            if (recovered.needsFence()) {
+                fence.add(source.identity);
             }
-            again = new ArrayList<>(refused);
-            refused.clear();
-            again.addAll(recovered.again());
-            again.forEach(Call::takeBack);
-            shard.counters.retried.add(again.size());
+            toRetry = new ArrayList<>(refusedCalls);
+            refusedCalls.clear();
+            toRetry.addAll(recovered.toRetry());
+            toRetry.forEach(Call::markUnsent);
+            shard.counters.callsRetried.add(toRetry.size());
             if (state != State.CLOSED) {
-                held.addFirst(again);
-                again = List.of();
+                heldCalls.addFirst(toRetry);
+                toRetry = List.of();
             }
-            if (from == link) {
-                last.linkEnded(of);
+            if (source == link) {
+                lastPrimary.onLinkLost(linkHandler);
                 link = null;
-                traffic = null;
+                handler = null;
                 failures = 0;
-                proxy.clear();
-                opener.ended(from);
-                on(Event.LINK_LOST);
+                proxyRefusals.clear();
+                opener.onLinkLost(source);
+                transition(Event.LINK_LOST);
             }
         }
-        recovered.unknown().forEach(call -> call.giveUp("before the connection to its primary was lost", ""));
-        letGo(again);
-        shard.suspect(from.address, "connection lost");
+        recovered.outcomeUnknown().forEach(call -> call.abort("before the connection to its primary was lost", ""));
+        forwardOrAbort(toRetry);
+        shard.requestProbe(source.address, "connection lost");
     }
 
-    /** Without a primary that answers, only the topology dials. It names the primary again when it has one. */
+    /** While no primary is reachable, only the topology watcher tries to connect. It calls {@link #setPrimary} when it finds one. */
     private synchronized void retry() {
-        NodeAddress to = target;
-        if (to != null && shard.answersAsPrimary(to)) {
-            on(Event.RETRY_DUE);
+        NodeAddress address = target;
+        if (address != null && shard.isReachablePrimary(address)) {
+            transition(Event.RETRY_DUE);
         }
     }
 
     @GuardedBy("this")
-    private void connect(NodeAddress to) {
-        int number = ++openings;
-        PrimaryTraffic next = new PrimaryTraffic(this, shard, owner, number);
-        opener.open(to, next).whenComplete((made, failure) -> opened(number, to, next, made, failure));
+    private void connect(NodeAddress address) {
+        int connectNumber = ++connectCount;
+        PrimaryLinkHandler newHandler = new PrimaryLinkHandler(this, shard, owner, connectNumber);
+        opener.open(address, newHandler)
+                .whenComplete((newLink, failure) -> onOpened(connectNumber, address, newHandler, newLink, failure));
     }
 
     private void failRepeatedWrites() {
         List<Call> unsafe;
         synchronized (this) {
-            unsafe = held.remove(call -> call.maybeApplied);
+            unsafe = heldCalls.remove(call -> call.maybeApplied);
         }
         String when =
                 "before its connection was lost; the server does not allow CLIENT KILL of that connection, which would make repeating it safe";
-        unsafe.forEach(call -> call.giveUp(when, ""));
+        unsafe.forEach(call -> call.abort(when, ""));
     }
 
-    private void opened(
-            int number, NodeAddress to, PrimaryTraffic next, @Nullable NodeLink made, @Nullable Throwable failure) {
+    private void onOpened(
+            int connectNumber,
+            NodeAddress address,
+            PrimaryLinkHandler newHandler,
+            @Nullable NodeLink newLink,
+            @Nullable Throwable failure) {
         Action action = Action.NOTHING;
         synchronized (this) {
-            if (number == openings) { // otherwise the topology has named another primary meanwhile
-                boolean usable = made != null && !made.isDead();
-                action = on(usable ? Event.CONNECTED : Event.CONNECT_FAILED);
+            if (connectNumber == connectCount) { // otherwise the topology has named another primary meanwhile
+                boolean usable = newLink != null && !newLink.isDead();
+                action = transition(usable ? Event.CONNECTED : Event.CONNECT_FAILED);
             }
             if (action == Action.PREPARE) {
-                link = made;
-                traffic = next;
+                link = newLink;
+                handler = newHandler;
             }
         }
-        if (made != null && action == Action.PREPARE) {
+        if (newLink != null && action == Action.PREPARE) {
             try {
-                prepare(made, next);
+                prepare(newLink, newHandler);
                 return;
             } catch (Throwable e) { // a bug, but it must not leave the lane without a primary for ever
-                log.error("The connection to the new primary {} could not be taken into use", made, e);
+                log.error("The connection to the new primary {} could not be taken into use", newLink, e);
             }
         }
-        if (made != null) {
-            made.close();
+        if (newLink != null) {
+            newLink.close();
         }
         if (action == Action.RETRY_LATER) {
-            problem = ": " + (failure == null ? "it closes new connections" : Causes.rootText(failure));
-            log.debug("No connection to a primary at {}{}", to, problem);
-            shard.suspect(to, "no primary there");
+            connectError = ": " + (failure == null ? "it closes new connections" : Causes.rootMessage(failure));
+            log.debug("No connection to a primary at {}{}", address, connectError);
+            shard.requestProbe(address, "no primary there");
         }
     }
 
-    /** Lets the sessions learn what was lost, before the new link answers any call. */
-    private void prepare(NodeLink made, PrimaryTraffic next) {
+    /** Reports rollbacks and lost writes before the new link serves any call. */
+    private void prepare(NodeLink newLink, PrimaryLinkHandler newHandler) {
         LastPrimary.Change change;
         Duration outage;
         synchronized (this) {
-            change = last.changeTo(made);
-            outage = Duration.ofNanos(shard.scheduler.now() - holdingSince);
-            problem = "";
+            change = lastPrimary.changeTo(newLink);
+            outage = Duration.ofNanos(shard.scheduler.nowNanos() - holdingSinceNanos);
+            connectError = "";
         }
-        if (made.address.equals(change.from())) {
-            shard.events.restartDetected(shard.name());
+        if (newLink.address.equals(change.formerPrimary())) {
+            shard.events.onRestartDetected(shard.name());
         }
-        Mark afterwards = next.now(made);
-        ReplicationInfo greeting = made.greeting;
-        if (greeting == null) {
-            shard.history.followNone();
+        PositionMark currentMark = newHandler.acquireMark(newLink);
+        ReplicationInfo initialInfo = newLink.initialReplicationInfo;
+        if (initialInfo == null) {
+            shard.history.onNoReplicationInfo();
         }
-        boolean tooLow = change.settleMarks(greeting, afterwards);
-        if (tooLow) {
-            shard.history.doubtLastReads();
+        boolean marksMayBeTooLow = change.resolveMarks(initialInfo, currentMark);
+        if (marksMayBeTooLow) {
+            shard.history.flagSharedRollback();
         }
-        if (tooLow || change.end() != null) { // the same as in reported(), if the link ended before that
-            shard.history.requireOfReplicas(afterwards);
+        if (marksMayBeTooLow
+                || change.finalPosition() != null) { // as in onReplicationInfo(), if the link was lost before that
+            shard.history.raiseReplicaFloor(currentMark);
         }
-        if (greeting != null) {
-            shard.heard(made.address, greeting, null);
-            owner.follow(change.previous(), greeting);
+        if (initialInfo != null) {
+            shard.reportIfUnexpected(newLink.address, initialInfo, null);
+            owner.onPrimaryInfo(change.previous(), initialInfo);
         }
-        owner.movedTo(made, afterwards);
-        if (change.from() != null) {
-            shard.events.failedOver(new Failover(shard.name(), change.from(), made.address, outage));
+        owner.onPrimaryConnected(newLink, currentMark);
+        if (change.formerPrimary() != null) {
+            shard.events.onFailover(new Failover(shard.name(), change.formerPrimary(), newLink.address, outage));
         }
-        shard.opener.checkSettings(made);
-        next.sample(made);
-        on(Event.PREPARED, made);
+        shard.opener.checkSettings(newLink);
+        newHandler.requestPosition(newLink);
+        transition(Event.PREPARED, newLink);
     }
 
     public boolean isClosed() {
         return state == State.CLOSED;
     }
 
-    /** @param dissolving whether only the shard ends. Its link may then still answer, and other shards get the held calls */
-    public void close(boolean dissolving) {
-        List<Call> left;
+    /** @param removingShard whether only the shard ends. Its link may then still answer, and other shards get the held calls */
+    public void close(boolean removingShard) {
+        List<Call> remaining;
         NodeLink old;
         synchronized (this) {
-            on(Event.CLOSE);
-            dissolved = dissolving;
-            left = held.removeAll();
+            transition(Event.CLOSE);
+            shardRemoved = removingShard;
+            remaining = heldCalls.removeAll();
             old = link;
         }
-        letGo(left);
-        if (old != null && dissolving) {
-            old.retire();
+        forwardOrAbort(remaining);
+        if (old != null && removingShard) {
+            old.closeGracefully();
         } else if (old != null) {
             old.close();
         }
@@ -574,16 +592,17 @@ public final class PrimaryLane {
     }
 
     /** Disposes of calls that the closed lane cannot hold. */
-    private void letGo(List<Call> calls) {
-        boolean passOn;
+    private void forwardOrAbort(List<Call> calls) {
+        boolean forward;
         synchronized (this) {
-            passOn = dissolved;
+            forward = shardRemoved;
         }
-        calls.forEach(passOn ? owner::passOn : call -> call.giveUp("before Lockstep was closed", "it was held"));
+        calls.forEach(
+                forward ? owner::forwardToSlotOwner : call -> call.abort("before Lockstep was closed", "it was held"));
     }
 
     /** Forgets held calls that have ended, so that they no longer count against the limits. */
-    public synchronized void sweep() {
-        held.removeDone();
+    public synchronized void removeCompleted() {
+        heldCalls.removeDone();
     }
 }

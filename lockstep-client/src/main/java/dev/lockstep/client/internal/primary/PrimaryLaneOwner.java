@@ -1,26 +1,29 @@
 package dev.lockstep.client.internal.primary;
 
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.link.CallRouter;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import org.jspecify.annotations.Nullable;
 
-/** The shard that a {@link PrimaryLane} belongs to. */
+/** The callbacks from a {@link PrimaryLane}, which manages the link (connection) to a primary, to its shard. */
 public interface PrimaryLaneOwner extends CallRouter {
-    /** Takes a report of the primary. See {@code ShardHistory.follow}. */
-    void follow(@Nullable ReplicationInfo previous, ReplicationInfo info);
+    /**
+     * Receives the primary's {@code INFO replication}. {@code previous} is the same process's preceding one; null after a change of
+     * primary.
+     */
+    void onPrimaryInfo(@Nullable ReplicationInfo previous, ReplicationInfo info);
 
-    /** Takes a new link before any call does. The mark covers everything that its server has executed. */
-    void movedTo(NodeLink link, Mark afterwards);
+    /** Called before any call uses a new link. The mark resolves to a replication position that covers all that its server has executed. */
+    void onPrimaryConnected(NodeLink link, PositionMark currentMark);
 
-    /** Sends the deletions that must come before the held calls; true if none is left. Runs under the lane's lock. */
-    boolean repairOn(NodeLink link);
+    /** Deletes the keys of writes lost in a failover, ahead of queued calls. Returns true once none is left. Runs under the lane's lock. */
+    boolean sendRepairs(NodeLink link);
 
     /** Whether the node belongs to this shard. */
-    boolean has(NodeAddress node);
+    boolean hasNode(NodeAddress node);
 
-    /** The link is silent or lost. Runs on its event loop, repeatedly while a silence lasts. */
-    void primaryUnavailable(NodeLink link);
+    /** Called on the link's event loop when it is lost, and repeatedly while it is unresponsive. */
+    void onPrimaryUnavailable(NodeLink link);
 }

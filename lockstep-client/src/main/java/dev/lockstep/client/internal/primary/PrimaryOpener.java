@@ -1,9 +1,9 @@
 package dev.lockstep.client.internal.primary;
 
 import dev.lockstep.client.internal.history.Lineage;
-import dev.lockstep.client.internal.link.Fence;
-import dev.lockstep.client.internal.link.Landing;
+import dev.lockstep.client.internal.link.ConnectionFence;
 import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.topology.HistoryGraph;
@@ -17,93 +17,96 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** Opens the next link of a primary's lane: to the server that the topology names, and only once the former links can do no harm. Thread-safe. */
+/**
+ * Opens the shared link (connection) to a shard's primary. It verifies the server against the topology, fences (kills) earlier connections
+ * with unanswered writes, and fetches the former primary's final replication position. A "history" is a replication ID. Thread-safe.
+ */
 final class PrimaryOpener {
 
     /**
      * How long a former primary may take to answer. In a switchover it holds writes back, and is about to refuse them. Without that
      * refusal their outcome would be unknown. A dead primary has been silent for longer than this when its successor takes over.
      */
-    static final long GRACE = TimeUnit.MILLISECONDS.toNanos(500);
+    static final long FORMER_PRIMARY_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    private static final Backoff RETRY = new Backoff(2, 100, TimeUnit.MILLISECONDS);
-    private static final long SHORT_LIVED = TimeUnit.SECONDS.toNanos(2);
+    private static final Backoff RECONNECT_BACKOFF = new Backoff(2, 100, TimeUnit.MILLISECONDS);
+    private static final long SHORT_LIVED_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final ShardContext shard;
-    private final Fence fence;
-    private final LastPrimary last;
-    private final Runnable unfenced;
+    private final ConnectionFence fence;
+    private final LastPrimary lastPrimary;
+    private final Runnable onFenceFailed;
 
     /** The run ID, or else the history, of the primary that the topology named last. */
-    private volatile @Nullable String named;
+    private volatile @Nullable String topologyPrimaryId;
 
-    private volatile long openedAt;
+    private volatile long openedAtNanos;
     /** How many links in a row have ended soon after they were opened. */
-    private final AtomicInteger shortLived = new AtomicInteger();
+    private final AtomicInteger shortLivedCount = new AtomicInteger();
 
-    /** @param unfenced runs if an unanswered write may still reach the server */
-    PrimaryOpener(ShardContext shard, Fence fence, LastPrimary last, Runnable unfenced) {
+    /** @param onFenceFailed runs if an unanswered write may still reach the server */
+    PrimaryOpener(ShardContext shard, ConnectionFence fence, LastPrimary lastPrimary, Runnable onFenceFailed) {
         this.shard = shard;
         this.fence = fence;
-        this.last = last;
-        this.unfenced = unfenced;
+        this.lastPrimary = lastPrimary;
+        this.onFenceFailed = onFenceFailed;
     }
 
-    CompletionStage<NodeLink> open(NodeAddress to, NodeLink.Traffic traffic) {
+    CompletionStage<NodeLink> open(NodeAddress target, NodeLink.Handler handler) {
         CompletableFuture<NodeAddress> due = new CompletableFuture<>();
-        if (shortLived.get() < 2) {
-            due.complete(to);
+        if (shortLivedCount.get() < 2) {
+            due.complete(target);
         } else {
-            shard.scheduler.later(pauseAfter(shortLived.get()), () -> due.complete(to));
+            shard.scheduler.schedule(retryDelayNanos(shortLivedCount.get()), () -> due.complete(target));
         }
-        return due.thenCompose(address -> shard.opener.open(address, this::admit, traffic))
-                .thenCompose(this::fenced)
-                .thenCompose(this::afterLastPosition);
+        return due.thenCompose(address -> shard.opener.open(address, this::verifyServer, handler))
+                .thenCompose(this::fenceOldLinks)
+                .thenCompose(this::fetchFinalPosition);
     }
 
-    long pauseAfter(int failures) {
-        return shard.dialPause(RETRY, failures);
+    long retryDelayNanos(int failures) {
+        return shard.reconnectDelayNanos(RECONNECT_BACKOFF, failures);
     }
 
-    /** An endpoint that names no role takes each new link, and may refuse the first write on it. So such links need pauses too. */
-    void ended(NodeLink link) {
-        if (link.greeting == null && shard.scheduler.now() - openedAt < SHORT_LIVED) {
-            shortLived.incrementAndGet();
+    /**
+     * An endpoint that reports no role accepts every link, and may refuse the first write on it. So short-lived links cause a backoff too.
+     */
+    void onLinkLost(NodeLink link) {
+        if (link.initialReplicationInfo == null && shard.scheduler.nowNanos() - openedAtNanos < SHORT_LIVED_NANOS) {
+            shortLivedCount.incrementAndGet();
         } else {
-            shortLived.set(0);
+            shortLivedCount.set(0);
         }
     }
 
-    private @Nullable String admit(Landing landing) {
-        openedAt = shard.scheduler.now();
-        return shard.expects(landing, true) ? last.processOf(landing) : null;
+    private @Nullable String verifyServer(ReachedServer server) {
+        openedAtNanos = shard.scheduler.nowNanos();
+        return shard.verifyServer(server, true) ? lastPrimary.assignServerId(server) : null;
     }
 
-    /** Takes the primary that the topology names. Returns whether it is a new one, and not the link's. */
-    boolean isReplacedBy(Node node, @Nullable NodeLink link) {
+    /** Records the topology's primary. Returns whether it is new, and differs from the link's server. */
+    boolean updateTopologyPrimary(Node node, @Nullable NodeLink link) {
         Position position = node.position();
-        String before = named;
-        String now = node.runId() != null || position == null ? node.runId() : position.history();
-        named = now;
-        String linked = link == null ? null : link.identity.runId() != null ? link.identity.runId() : history();
-        return now != null && !now.equals(before) && !now.equals(linked);
+        String previousId = topologyPrimaryId;
+        String newId = node.runId() != null || position == null ? node.runId() : position.history();
+        topologyPrimaryId = newId;
+        String connectedId = link == null ? null : link.identity.runId() != null ? link.identity.runId() : history();
+        return newId != null && !newId.equals(previousId) && !newId.equals(connectedId);
     }
 
-    /** Whether a further connection has found the same server as the link. Tells the topology. */
-    boolean isBeside(NodeLink link, Landing landing) {
-        boolean same = landing.isPrimary() && landing.isAt(link.identity.runId(), history());
-        if (same
-                || !isReplaced(
-                        landing)) { // while the lane has the newer primary, the topology must not follow the address
-            // back
-            shard.landed(landing, same);
+    /** Returns whether an additional connection has reached the link's server, and reports the result to the topology watcher. */
+    boolean verifySameServer(NodeLink link, ReachedServer server) {
+        boolean same = server.isPrimary() && server.matches(link.identity.runId(), history());
+        // A former primary is not reported, or the topology would switch back to it.
+        if (same || !isFormerPrimary(server)) {
+            shard.reportConnection(server, same);
         }
         return same;
     }
 
-    private boolean isReplaced(Landing landing) {
-        ReplicationInfo info = landing.standing().info();
-        return info != null && landing.isPrimary() && shard.history.fate(info.position()) != HistoryGraph.Fate.UNKNOWN;
+    private boolean isFormerPrimary(ReachedServer server) {
+        ReplicationInfo info = server.standing().info();
+        return info != null && server.isPrimary() && shard.history.fate(info.position()) != HistoryGraph.Fate.UNKNOWN;
     }
 
     private @Nullable String history() {
@@ -112,17 +115,17 @@ final class PrimaryOpener {
     }
 
     /** Waits until none of this client's unanswered writes can reach the process any more. */
-    private CompletableFuture<NodeLink> fenced(NodeLink made) {
-        return fence.close(made)
-                .thenApply(allDead -> {
-                    if (!allDead) {
-                        unfenced.run();
+    private CompletableFuture<NodeLink> fenceOldLinks(NodeLink newLink) {
+        return fence.killOldConnections(newLink)
+                .thenApply(allKilled -> {
+                    if (!allKilled) {
+                        onFenceFailed.run();
                     }
-                    return made;
+                    return newLink;
                 })
                 .whenComplete((same, failure) -> {
                     if (failure != null) {
-                        made.close();
+                        newLink.close();
                     }
                 });
     }
@@ -131,20 +134,20 @@ final class PrimaryOpener {
      * Asks the former primary for its last position on a new connection, if the old link ended before that was known. Sentinel closes
      * all connections of a primary that it demotes. Without the position, the last writes would count as lost.
      */
-    private CompletableFuture<NodeLink> afterLastPosition(NodeLink made) {
-        NodeAddress old = last.withUnknownEnd();
-        if (old == null || old.equals(made.address) || !shard.answersProbes(old)) {
-            return CompletableFuture.completedFuture(made);
+    private CompletableFuture<NodeLink> fetchFinalPosition(NodeLink newLink) {
+        NodeAddress formerPrimary = lastPrimary.addressIfFinalPositionUnknown();
+        if (formerPrimary == null || formerPrimary.equals(newLink.address) || !shard.isReachable(formerPrimary)) {
+            return CompletableFuture.completedFuture(newLink);
         }
         CompletableFuture<NodeLink> done = new CompletableFuture<>();
-        shard.opener.connect(old).whenComplete((asked, failure) -> {
-            if (asked != null) {
-                asked.connection().drop();
-                last.askedAgain(asked.landing(), done::isDone);
+        shard.opener.connect(formerPrimary).whenComplete((handshake, failure) -> {
+            if (handshake != null) {
+                handshake.connection().drop();
+                lastPrimary.recordFinalPosition(handshake.reachedServer(), done::isDone);
             }
-            done.complete(made);
+            done.complete(newLink);
         });
-        shard.scheduler.later(GRACE, () -> done.complete(made));
+        shard.scheduler.schedule(FORMER_PRIMARY_GRACE_NANOS, () -> done.complete(newLink));
         return done;
     }
 }

@@ -1,7 +1,7 @@
 package dev.lockstep.client.internal.primary;
 
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.protocol.CommandType;
@@ -16,99 +16,104 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys whose calls wait because a proxy had no server for them. A proxy may have several servers, so calls on other keys go on.
- * Guarded by the lane's lock, except for {@link #error} and {@link #served}.
+ * Tracks the keys whose calls are queued because a proxy reported their backend as unavailable. A proxy may have several backends, so calls
+ * on other keys continue. Guarded by the lock of {@link PrimaryLane}, except for {@link #error} and {@link #onBackendReply}.
  */
 final class ProxyRefusals {
 
-    /** With so many, the proxy has hardly any server left. All calls wait then, within the lane's limits. */
-    private static final int MOST_KEYS = 1024;
+    /** Beyond this, hardly any backend is left, and all calls are queued. */
+    private static final int MAX_BLOCKED_KEYS = 1024;
 
-    private static final int KEYS_PER_QUESTION = 16;
+    private static final int KEYS_PER_PROBE = 16;
 
-    private final Set<ByteBuffer> keys = new HashSet<>();
-    private boolean allKeys;
+    private final Set<ByteBuffer> blockedKeys = new HashSet<>();
+    private boolean allKeysBlocked;
     /** Reads that a server has not answered. A write would have an unknown outcome there, so all writes wait with them. */
-    private final List<Call> unanswered = new ArrayList<>();
+    private final List<Call> unansweredReads = new ArrayList<>();
 
-    /** Where among the waiting calls the next question begins, so that each has its turn. */
-    private int turn;
+    /** Rotates the probes through the waiting calls. */
+    private int probeCursor;
 
     private volatile @Nullable String error;
     /** Whether a server has answered since the first of the waiting calls was refused. */
-    private volatile boolean served;
+    private volatile boolean backendReplied;
 
-    void add(Call refused, String why) {
-        error = why;
-        if (!ErrorReplies.isNotPassedOn(why)) {
-            unanswered.add(refused);
+    void add(Call refused, String proxyError) {
+        error = proxyError;
+        if (!ErrorReplies.isNotForwarded(proxyError)) {
+            unansweredReads.add(refused);
         }
-        holds(refused.keys());
+        block(refused.keys());
     }
 
     /** Whether the call may go ahead of those that wait. If not, later calls on its keys must wait too. */
-    boolean mayPass(Call call) {
-        if (error == null || allKeys) {
+    boolean tryBypass(Call call) {
+        if (error == null || allKeysBlocked) {
             return false;
         }
-        List<ByteBuffer> own = call.keys();
-        boolean passes = !own.isEmpty()
-                && (unanswered.isEmpty() || call.traits.isRead())
-                && own.stream().noneMatch(keys::contains);
-        if (!passes && (!own.isEmpty() || call.traits.isWrite())) {
-            holds(own);
+        List<ByteBuffer> callKeys = call.keys();
+        boolean passes = !callKeys.isEmpty()
+                && (unansweredReads.isEmpty() || call.traits.isRead())
+                && callKeys.stream().noneMatch(blockedKeys::contains);
+        if (!passes && (!callKeys.isEmpty() || call.traits.isWrite())) {
+            block(callKeys);
         }
         return passes;
     }
 
-    private void holds(List<ByteBuffer> more) {
-        keys.addAll(more);
-        allKeys |= more.isEmpty() || keys.size() > MOST_KEYS;
+    private void block(List<ByteBuffer> keys) {
+        blockedKeys.addAll(keys);
+        allKeysBlocked |= keys.isEmpty() || blockedKeys.size() > MAX_BLOCKED_KEYS;
     }
 
     /** Notes that a server has answered for these keys. */
-    void served(Supplier<List<ByteBuffer>> answered) {
-        if (error != null && !answered.get().isEmpty()) {
-            served = true;
+    void onBackendReply(Supplier<List<ByteBuffer>> keys) {
+        if (error != null && !keys.get().isEmpty()) {
+            backendReplied = true;
         }
     }
 
     /** Keys of waiting calls, one of which a server must answer before the calls are sent. Empty if they may simply be tried. */
-    List<ByteBuffer> keysToAsk(Stream<Call> calls) {
-        List<Call> waiting = unanswered.isEmpty() || served
+    List<ByteBuffer> keysToProbe(Stream<Call> calls) {
+        List<Call> waiting = unansweredReads.isEmpty() || backendReplied
                 ? List.of()
                 : calls.filter(call -> !call.isDone()).toList();
-        List<ByteBuffer> asked = new ArrayList<>();
-        for (int i = 0; i < Math.min(KEYS_PER_QUESTION, waiting.size()); i++) {
-            turn = (turn + 1) % waiting.size();
-            List<ByteBuffer> own = waiting.get(turn).keys();
-            if (own.isEmpty()) {
+        List<ByteBuffer> probeKeys = new ArrayList<>();
+        for (int i = 0; i < Math.min(KEYS_PER_PROBE, waiting.size()); i++) {
+            probeCursor = (probeCursor + 1) % waiting.size();
+            List<ByteBuffer> callKeys = waiting.get(probeCursor).keys();
+            if (callKeys.isEmpty()) {
                 return List.of(); // it may not need the server that is gone
             }
-            asked.add(own.get(0));
+            probeKeys.add(callKeys.get(0));
         }
-        return asked.stream().distinct().toList();
+        return probeKeys.stream().distinct().toList();
     }
 
-    /** Runs {@code inVain} if the proxy's servers answer for none of the keys. PING cannot tell: a proxy answers it itself. */
-    void ask(NodeLink to, List<ByteBuffer> asked, Runnable worthTrying, Runnable inVain) {
-        AtomicBoolean silent = new AtomicBoolean(!asked.isEmpty());
-        for (ByteBuffer key : asked) {
-            to.send(OwnCommand.number(CommandType.PTTL, key), reply -> {
-                if (!ErrorReplies.isNotAnswered(reply.error())) {
-                    silent.set(false);
+    /**
+     * Probes the keys' backends with PTTL, and runs {@code onUnavailable} if none replies. The PING only marks the end, since a proxy
+     * answers it itself.
+     */
+    void probe(NodeLink link, List<ByteBuffer> probeKeys, Runnable onAvailable, Runnable onUnavailable) {
+        AtomicBoolean noBackendReplied = new AtomicBoolean(!probeKeys.isEmpty());
+        for (ByteBuffer key : probeKeys) {
+            link.send(InternalCommands.number(CommandType.PTTL, key), reply -> {
+                if (!ErrorReplies.isUpstreamFailure(reply.error())) {
+                    noBackendReplied.set(false);
                 }
                 if (reply.error() == null) {
-                    served(() -> asked);
+                    onBackendReply(() -> probeKeys);
                 }
             });
         }
-        to.send(OwnCommand.text(CommandType.PING), last -> (silent.get() ? inVain : worthTrying).run());
+        link.send(
+                InternalCommands.text(CommandType.PING),
+                pong -> (noBackendReplied.get() ? onUnavailable : onAvailable).run());
     }
 
-    /** Calls wait already, whose keys are not known here. */
-    void holdAll() {
-        allKeys = true;
+    /** Blocks all keys, because calls with unknown keys are already queued. */
+    void blockAll() {
+        allKeysBlocked = true;
     }
 
     /** The proxy's error; null while no call waits for it. */
@@ -119,15 +124,15 @@ final class ProxyRefusals {
 
     /** The calls are about to be sent again. */
     void release() {
-        unanswered.forEach(call -> call.lastTryAtProxy |= served);
+        unansweredReads.forEach(call -> call.lastTryAtProxy |= backendReplied);
         clear();
     }
 
     void clear() {
-        keys.clear();
-        allKeys = false;
-        unanswered.clear();
+        blockedKeys.clear();
+        allKeysBlocked = false;
+        unansweredReads.clear();
         error = null;
-        served = false;
+        backendReplied = false;
     }
 }

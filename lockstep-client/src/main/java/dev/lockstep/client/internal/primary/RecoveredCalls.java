@@ -10,50 +10,50 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * The calls of a lost link, sorted by their {@link LossOutcome}.
+ * The unanswered calls of a lost connection, sorted by their {@link LossOutcome}.
  *
- * @param again the calls to send again, in order
- * @param unknown the calls that must fail
- * @param fence whether a write on the link may still run
+ * @param toRetry the calls to send again, in order
+ * @param outcomeUnknown the calls that must fail, since they may have run
+ * @param needsFence whether a write may still run, so that the connection must be killed on the server
  */
-record RecoveredCalls(List<Call> again, List<Call> unknown, boolean fence) {
+record RecoveredCalls(List<Call> toRetry, List<Call> outcomeUnknown, boolean needsFence) {
 
     /** A proxy may close the connection because of a command. Each repetition would then fail the calls of all other callers too. */
-    private static final int MOST_LOSSES_AT_PROXY = 3;
+    private static final int MAX_PROXY_DISCONNECTS = 3;
 
-    static RecoveredCalls of(List<Attempt> open, ShardContext shard) {
-        List<Call> again = new ArrayList<>();
-        List<Call> unknown = new ArrayList<>();
-        boolean fence = false;
-        for (Attempt attempt : open) {
+    static RecoveredCalls of(List<Attempt> unanswered, ShardContext shard) {
+        List<Call> toRetry = new ArrayList<>();
+        List<Call> outcomeUnknown = new ArrayList<>();
+        boolean needsFence = false;
+        for (Attempt attempt : unanswered) {
             Call call = Objects.requireNonNull(attempt.call);
             LossOutcome outcome = LossOutcome.of(attempt, call);
-            fence |= outcome.fences();
+            needsFence |= outcome.needsFence();
             switch (outcome) {
                 case SEND_AGAIN -> {
-                    boolean suspect = shard.closesAtUnknownCommands()
+                    boolean mayHaveCausedClose = shard.closesAtUnknownCommands()
                             && attempt.mayHaveBeenSent()
-                            && !attempt.link.wasClosedHere();
-                    if (suspect && ++call.redirects >= MOST_LOSSES_AT_PROXY) {
-                        shard.scheduler.later(0, () -> call.fail(closedAt(call, attempt)));
+                            && !attempt.link.wasClosedLocally();
+                    if (mayHaveCausedClose && ++call.redirects >= MAX_PROXY_DISCONNECTS) {
+                        shard.scheduler.schedule(0, () -> call.fail(closedByProxyException(call, attempt)));
                     } else {
-                        again.add(call);
+                        toRetry.add(call);
                     }
                 }
                 case FENCE_AND_REPEAT -> {
                     call.maybeApplied = true;
-                    again.add(call);
+                    toRetry.add(call);
                 }
-                case FENCE_AND_FAIL -> unknown.add(call);
+                case FENCE_AND_FAIL -> outcomeUnknown.add(call);
                 case FENCE_ONLY, FORGET -> {}
             }
         }
-        return new RecoveredCalls(again, unknown, fence);
+        return new RecoveredCalls(toRetry, outcomeUnknown, needsFence);
     }
 
-    private static RedisException closedAt(Call call, Attempt attempt) {
+    private static RedisException closedByProxyException(Call call, Attempt attempt) {
         return new RefusedException(
-                call.name() + " was sent to " + attempt.link.address + " " + MOST_LOSSES_AT_PROXY
+                call.name() + " was sent to " + attempt.link.address + " " + MAX_PROXY_DISCONNECTS
                         + " times, and each time the endpoint closed the connection. A proxy does so at a command that it does not support");
     }
 }

@@ -1,6 +1,6 @@
 /**
- * Sends calls to the primary in order, and holds them during a failover. {@code LaneDecision} and {@code LossOutcome} decide, and
- * {@code PrimaryLane} acts. Knows nothing of replicas or of other shards.
+ * Sends calls to a shard's primary in order, and queues them during a failover. {@code LaneDecision} and {@code LossOutcome} are the pure
+ * decision logic, and {@code PrimaryLane} carries it out. Independent of replicas and other shards.
  */
 @NullMarked
 package dev.lockstep.client.internal.primary;

@@ -10,67 +10,70 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** Takes reads back from the lane of an unavailable primary, as soon as a replica may answer them. Thread-safe. */
+/**
+ * Moves reads that are in flight to, or held (queued) for, an unavailable primary to a replica, as soon as one is fresh enough.
+ * Thread-safe.
+ */
 final class ReadRerouter {
 
     private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final Scheduler scheduler;
     private final PrimaryLane primary;
-    private final Replicas replicas;
+    private final ReplicaRouter replicas;
     private final AtomicBoolean scheduled = new AtomicBoolean();
 
-    ReadRerouter(Scheduler scheduler, PrimaryLane primary, Replicas replicas) {
+    ReadRerouter(Scheduler scheduler, PrimaryLane primary, ReplicaRouter replicas) {
         this.scheduler = scheduler;
         this.primary = primary;
         this.replicas = replicas;
     }
 
-    /** Reroutes the reads that are in flight on a silent link. Runs on its event loop. */
+    /** Reroutes the reads in flight on an unresponsive connection. Runs on its event loop. */
     void rerouteSent(NodeLink link) {
-        long now = scheduler.now();
-        for (Attempt attempt : link.abandon(each -> each.call != null && mayAbandon(each.call, link, now))) {
+        long nowNanos = scheduler.nowNanos();
+        for (Attempt attempt : link.abandon(each -> each.call != null && mayAbandon(each.call, link, nowNanos))) {
             Call call = Objects.requireNonNull(attempt.call);
             call.abandonedOn = link.address;
             replicas.reroute(call);
         }
     }
 
-    private boolean mayAbandon(Call call, NodeLink link, long now) {
+    private boolean mayAbandon(Call call, NodeLink link, long nowNanos) {
         // A KEYS may itself be what stalls the primary, and would then stall a replica too.
         return !link.address.equals(call.abandonedOn)
                 && call.command.getType() != CommandType.KEYS
                 && isCandidate(call)
-                && isAnswerableNow(call, now);
+                && isAnswerableNow(call, nowNanos);
     }
 
-    /** Watches the held reads until none is left. */
-    void watchHeld() {
+    /** Checks the held reads periodically until none is left. */
+    void scheduleHeldCheck() {
         if (scheduled.compareAndSet(false, true)) {
-            scheduler.later(INTERVAL_NANOS, this::rerouteHeld);
+            scheduler.schedule(INTERVAL_NANOS, this::rerouteHeld);
         }
     }
 
     private void rerouteHeld() {
         scheduled.set(false);
-        long now = scheduler.now();
+        long nowNanos = scheduler.nowNanos();
         primary.removeHeld(call -> {
                     if (!isCandidate(call)) {
                         return false;
                     }
-                    watchHeld();
-                    return isAnswerableNow(call, now);
+                    scheduleHeldCheck();
+                    return isAnswerableNow(call, nowNanos);
                 })
                 .forEach(replicas::reroute);
     }
 
     private boolean isCandidate(Call call) {
-        return !call.isDone() && !call.asking && replicas.accepts(call);
+        return !call.isDone() && !call.needsAsking && replicas.accepts(call);
     }
 
     /** Backs off by a quarter of the call's age, since each try costs the replicas a request. */
-    private boolean isAnswerableNow(Call call, long now) {
-        long ageNanos = now - call.invokedAt;
+    private boolean isAnswerableNow(Call call, long nowNanos) {
+        long ageNanos = nowNanos - call.invokedAtNanos;
         if (ageNanos < call.nextRerouteAgeNanos) {
             return false;
         }

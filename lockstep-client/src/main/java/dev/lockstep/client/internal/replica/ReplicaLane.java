@@ -3,10 +3,10 @@ package dev.lockstep.client.internal.replica;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.ReplicaEvent;
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.history.Lineage;
-import dev.lockstep.client.internal.link.Landing;
 import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.client.internal.runtime.Durations;
@@ -25,28 +25,31 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The lane for reads from one replica. Thread-safe. */
+/**
+ * Maintains the link (connection) to one replica, sends reads on it, and tracks its replication position. A position is valid only within
+ * the lineage: the primary's replication ID and its ancestors. Thread-safe.
+ */
 final class ReplicaLane {
 
     private static final Logger log = LoggerFactory.getLogger(ReplicaLane.class);
-    private static final Backoff RETRY = new Backoff(10, 500, TimeUnit.MILLISECONDS);
-    private static final int EAGER_QUESTIONS = 3;
-    private static final Backoff QUESTIONS = new Backoff(100, 10_000, TimeUnit.MICROSECONDS);
-    private static final long WITHOUT_PRIMARY = TimeUnit.SECONDS.toNanos(1);
-    private static final long PROBE_INTERVAL = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final Backoff RECONNECT_BACKOFF = new Backoff(10, 500, TimeUnit.MILLISECONDS);
+    private static final int IMMEDIATE_POLLS = 3;
+    private static final Backoff POLL_BACKOFF = new Backoff(100, 10_000, TimeUnit.MICROSECONDS);
+    private static final long NO_PRIMARY_POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long PROBE_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     final NodeAddress address;
 
     private final ShardContext shard;
-    private final Replicas replicas;
-    private volatile @Nullable NodeLink usable;
-    private volatile @Nullable ReplicaTraffic traffic;
-    private volatile boolean behind;
-    private volatile @Nullable Position stuckAt;
-    private volatile long probedAt;
-    private final AtomicBoolean pursued = new AtomicBoolean();
+    private final ReplicaRouter router;
+    private volatile @Nullable NodeLink usableLink;
+    private volatile @Nullable ReplicaLinkHandler handler;
+    private volatile boolean lastReplyStale;
+    private volatile @Nullable Position stalledPosition;
+    private volatile long probedAtNanos;
+    private final AtomicBoolean pollPending = new AtomicBoolean();
     private volatile @Nullable Position lastPosition;
-    private volatile int inVain;
+    private volatile int pollsWithoutProgress;
     private volatile @Nullable String zone;
     private volatile long roundTripNanos = Long.MAX_VALUE;
 
@@ -57,151 +60,152 @@ final class ReplicaLane {
     private boolean opening;
 
     @GuardedBy("this")
-    private boolean wanted = true;
+    private boolean active = true;
 
     @GuardedBy("this")
     private int failures;
 
-    ReplicaLane(NodeAddress address, ShardContext shard, Replicas replicas) {
+    ReplicaLane(NodeAddress address, ShardContext shard, ReplicaRouter router) {
         this.address = address;
         this.shard = shard;
-        this.replicas = replicas;
-        this.probedAt = shard.scheduler.now();
+        this.router = router;
+        this.probedAtNanos = shard.scheduler.nowNanos();
     }
 
     boolean isUsable() {
-        return usable != null;
+        return usableLink != null;
     }
 
     /** Whether the replica is known to have reached the required position. If that is null, any position of the lineage will do. */
     boolean isFresh(@Nullable Position required, Lineage lineage) {
-        ReplicationInfo known = known();
-        return known != null && lineage.satisfies(known.position(), required);
+        ReplicationInfo info = latestInfo();
+        return info != null && lineage.satisfies(info.position(), required);
     }
 
     /** Whether a replica that is not known to be fresh is worth asking or waiting for. If it is not, the lane probes it. */
     boolean mayCatchUp(Lineage lineage) {
-        ReplicationInfo known = known();
-        if (known == null) {
+        ReplicationInfo info = latestInfo();
+        if (info == null) {
             return false;
         }
-        if (known.linkUp()
-                && lineage.survives(known.position())
-                && !known.position().equals(stuckAt)) {
+        if (info.linkUp()
+                && lineage.contains(info.position())
+                && !info.position().equals(stalledPosition)) {
             return true;
         }
-        probe(PROBE_INTERVAL);
+        probe(PROBE_INTERVAL_NANOS);
         return false;
     }
 
-    /** Whether the replica's last reply was too old. */
-    boolean wasBehind() {
-        return behind;
+    boolean wasLastReplyStale() {
+        return lastReplyStale;
     }
 
-    void answered(boolean fresh) {
-        behind = !fresh;
+    void recordFreshness(boolean fresh) {
+        lastReplyStale = !fresh;
     }
 
-    /** A read has waited in vain, so later reads do not wait for this replica until its position changes. */
-    void giveUp() {
-        ReplicationInfo known = known();
-        stuckAt = known == null ? null : known.position();
+    /** Called when a read has waited too long. Later reads do not wait for this replica until its position changes. */
+    void markStalled() {
+        ReplicationInfo info = latestInfo();
+        stalledPosition = info == null ? null : info.position();
     }
 
-    private @Nullable ReplicationInfo known() {
-        ReplicaTraffic of = traffic;
-        return usable == null || of == null ? null : of.known();
+    private @Nullable ReplicationInfo latestInfo() {
+        ReplicaLinkHandler currentHandler = handler;
+        return usableLink == null || currentHandler == null ? null : currentHandler.latestInfo();
     }
 
     /**
-     * The node's last reported offset; -1 unless its position belongs to the lineage. The link must say that it is a replica, and be to
-     * that node's process: otherwise one server could count twice, or the primary confirm its own write. The topology tells two
-     * addresses of one process apart only while both answer.
+     * The node's last reported offset; -1 unless its position belongs to the lineage. The link's server must be a replica with the node's
+     * run ID: otherwise one server could count twice, or the primary could confirm its own write. The topology recognizes two addresses of
+     * one process only while both are reachable.
      */
-    long applied(Node node, Lineage lineage) {
-        NodeLink to = usable;
-        ReplicationInfo known = known();
-        boolean counts = to != null
+    long appliedOffset(Node node, Lineage lineage) {
+        NodeLink currentLink = usableLink;
+        ReplicationInfo info = latestInfo();
+        boolean trusted = currentLink != null
                 && (node.reachable() || !shard.isStandalone())
-                && known != null
-                && known.role() == Role.REPLICA
-                && Objects.equals(to.identity.runId(), node.runId());
-        return counts && known != null && lineage.survives(known.position())
-                ? known.position().offset()
+                && info != null
+                && info.role() == Role.REPLICA
+                && Objects.equals(currentLink.identity.runId(), node.runId());
+        return trusted && info != null && lineage.contains(info.position())
+                ? info.position().offset()
                 : -1;
     }
 
-    /** Whether the server has unrelated data. A provider's inner address may belong to another server in the user's network. */
-    boolean isStranger() {
-        ReplicationInfo known = known();
+    /** Detects a foreign server: a provider's internal address may belong to another server in the user's network. */
+    boolean hasUnrelatedData() {
+        ReplicationInfo info = latestInfo();
         Lineage lineage = shard.history.lineage();
         return shard.isStandalone()
-                && known != null
+                && info != null
                 && lineage != null
-                && lineage.fate(known.position()) == HistoryGraph.Fate.UNKNOWN;
+                && lineage.fate(info.position()) == HistoryGraph.Fate.UNKNOWN;
     }
 
     /** Why the replica does not catch up, for the message of an exception; empty if no reason is known. */
-    String trouble() {
-        ReplicationInfo known = known();
-        return known == null ? "it does not answer" : known.linkUp() ? "" : "its link to the primary is down";
+    String lagReason() {
+        ReplicationInfo info = latestInfo();
+        return info == null ? "it does not answer" : info.linkUp() ? "" : "its link to the primary is down";
     }
 
-    /** Asks the replica for its position, for the group commit. Sends one INFO at a time, and backs off while nothing changes. */
-    void pursue() {
-        NodeLink to = usable;
-        ReplicaTraffic of = traffic;
-        if (to == null || of == null || !pursued.compareAndSet(false, true)) {
+    /** Polls the replica's position to confirm writes. Sends one INFO at a time, and backs off while nothing changes. */
+    void pollOffset() {
+        NodeLink currentLink = usableLink;
+        ReplicaLinkHandler currentHandler = handler;
+        if (currentLink == null || currentHandler == null || !pollPending.compareAndSet(false, true)) {
             return;
         }
-        int doublings = inVain - EAGER_QUESTIONS;
-        if (doublings < 0) {
-            of.probe(to);
+        int backoffExponent = pollsWithoutProgress - IMMEDIATE_POLLS;
+        if (backoffExponent < 0) {
+            currentHandler.probe(currentLink);
         } else {
-            long pause = replicas.hasPrimary() ? shard.questionPause(QUESTIONS, doublings) : WITHOUT_PRIMARY;
-            shard.scheduler.later(pause, () -> of.probe(to));
+            long delayNanos =
+                    router.hasPrimary() ? shard.pollDelayNanos(POLL_BACKOFF, backoffExponent) : NO_PRIMARY_POLL_NANOS;
+            shard.scheduler.schedule(delayNanos, () -> currentHandler.probe(currentLink));
         }
     }
 
-    /** A new write waits. It does not pay for questions that were in vain long ago, but shares one that is planned. */
-    void hurry() {
-        if (!pursued.get()) {
-            inVain = 0;
+    /** Resets the backoff for a new write, unless a poll is already pending, which the write then shares. */
+    void resetBackoff() {
+        if (!pollPending.get()) {
+            pollsWithoutProgress = 0;
         }
     }
 
-    /** Ends a long pause of {@link #pursue}. */
-    void resume() {
-        inVain = 0;
-        pursued.set(false);
+    /** Ends a long pause of {@link #pollOffset}. */
+    void resumePolling() {
+        pollsWithoutProgress = 0;
+        pollPending.set(false);
     }
 
     /** Takes the position that the replica has reported; null if it refused the INFO. */
-    void reported(@Nullable Position position) {
-        inVain = position == null || position.equals(lastPosition) ? inVain + 1 : 0;
+    void onPosition(@Nullable Position position) {
+        pollsWithoutProgress = position == null || position.equals(lastPosition) ? pollsWithoutProgress + 1 : 0;
         lastPosition = position;
-        pursued.set(false);
-        replicas.owner.replicasChanged();
+        pollPending.set(false);
+        router.owner.onReplicasChanged();
     }
 
     /** Reads may be held for a whole failover, so this backs off while the replica does not advance. */
     void probeForHeldRead() {
-        probe(Math.max(PROBE_INTERVAL, shard.questionPause(QUESTIONS, inVain)));
+        probe(Math.max(PROBE_INTERVAL_NANOS, shard.pollDelayNanos(POLL_BACKOFF, pollsWithoutProgress)));
     }
 
     /** Asks for the availability zone, and times the round trip, if the preference depends on either. */
     void measure() {
-        NodeLink to = usable;
-        if (to != null && replicas.preference.needsMeasurements()) {
-            to.send(OwnCommand.text(CommandType.INFO, "server"), reply -> {
+        NodeLink currentLink = usableLink;
+        if (currentLink != null && router.preference.needsMeasurements()) {
+            currentLink.send(InternalCommands.text(CommandType.INFO, "server"), reply -> {
                 @Nullable Object text = reply.getOutput().get();
                 zone = text == null ? null : new InfoText(text.toString()).field("availability_zone");
                 // A pause only ever adds time, so the estimate falls at once and rises slowly.
-                long sample = shard.scheduler.now() - reply.sentAt;
-                long before = roundTripNanos;
-                roundTripNanos = sample <= before ? sample : Math.min(sample, 2 * before + 1);
-                replicas.updatePreferred();
+                long sampleNanos = shard.scheduler.nowNanos() - reply.sentAtNanos;
+                long previousNanos = roundTripNanos;
+                roundTripNanos =
+                        sampleNanos <= previousNanos ? sampleNanos : Math.min(sampleNanos, 2 * previousNanos + 1);
+                router.updatePreferred();
             });
         }
     }
@@ -218,152 +222,152 @@ final class ReplicaLane {
     }
 
     private void probe(long minIntervalNanos) {
-        NodeLink to = usable;
-        ReplicaTraffic of = traffic;
-        long now = shard.scheduler.now();
-        if (to != null && of != null && now - probedAt > minIntervalNanos) {
-            probedAt = now; // two threads may both probe, which does no harm
-            of.probe(to);
+        NodeLink currentLink = usableLink;
+        ReplicaLinkHandler currentHandler = handler;
+        long nowNanos = shard.scheduler.nowNanos();
+        if (currentLink != null && currentHandler != null && nowNanos - probedAtNanos > minIntervalNanos) {
+            probedAtNanos = nowNanos; // two threads may both probe, which does no harm
+            currentHandler.probe(currentLink);
         }
     }
 
     /** Sends a read; false if the lane has no usable link. */
     boolean send(Call call) {
-        NodeLink to = usable;
-        return to != null && to.send(call);
+        NodeLink currentLink = usableLink;
+        return currentLink != null && currentLink.send(call);
     }
 
-    /** Takes the node as the topology has it now. Its address may lead to another process than before. */
-    void follow(Node node) {
-        NodeLink to;
+    /** Applies the node's current state from the topology. Its address may lead to another process than before. */
+    void update(Node node) {
+        NodeLink currentLink;
         synchronized (this) {
-            to = link;
+            currentLink = link;
         }
-        if (to != null && node.runId() != null && !node.runId().equals(to.identity.runId())) {
-            to.retire();
+        if (currentLink != null && node.runId() != null && !node.runId().equals(currentLink.identity.runId())) {
+            currentLink.closeGracefully();
         }
         connect();
     }
 
-    private @Nullable String admit(Landing landing) {
-        boolean expected = landing.standing().info() != null && shard.expects(landing, false);
-        return expected ? Objects.requireNonNullElse(landing.runId(), address.toString()) : null;
+    private @Nullable String verifyServer(ReachedServer server) {
+        boolean expected = server.standing().info() != null && shard.verifyServer(server, false);
+        return expected ? Objects.requireNonNullElse(server.runId(), address.toString()) : null;
     }
 
-    /** Opens the link, unless it is open or being opened. While the node does not answer, only the topology dials. */
+    /** Opens the link, unless it is open or being opened. While the node is unreachable, only the topology watcher tries to connect. */
     private synchronized void connect() {
-        if (!wanted || opening || link != null || !shard.answersProbes(address)) {
+        if (!active || opening || link != null || !shard.isReachable(address)) {
             return;
         }
         opening = true;
-        ReplicaTraffic next = new ReplicaTraffic(this, replicas, shard);
+        ReplicaLinkHandler newHandler = new ReplicaLinkHandler(this, router, shard);
         shard.opener
-                .openForReads(address, this::admit, next)
-                .whenComplete((made, failure) -> opened(next, made, failure));
+                .openForReads(address, this::verifyServer, newHandler)
+                .whenComplete((newLink, failure) -> onOpened(newHandler, newLink, failure));
     }
 
-    private void opened(ReplicaTraffic next, @Nullable NodeLink made, @Nullable Throwable failure) {
+    private void onOpened(ReplicaLinkHandler newHandler, @Nullable NodeLink newLink, @Nullable Throwable failure) {
         boolean up;
         synchronized (this) {
             opening = false;
-            up = made != null && wanted && !made.isDead();
-            if (made != null && up) {
-                next.learn(Objects.requireNonNull(made.greeting));
-                link = made;
-                traffic = next;
-                usable = made;
+            up = newLink != null && active && !newLink.isDead();
+            if (newLink != null && up) {
+                newHandler.setLatestInfo(Objects.requireNonNull(newLink.initialReplicationInfo));
+                link = newLink;
+                handler = newHandler;
+                usableLink = newLink;
                 failures = 0;
-            } else if (wanted) {
-                shard.scheduler.later(shard.dialPause(RETRY, failures++), this::connect);
+            } else if (active) {
+                shard.scheduler.schedule(shard.reconnectDelayNanos(RECONNECT_BACKOFF, failures++), this::connect);
             }
         }
-        if (made != null && up) {
-            shard.heard(address, Objects.requireNonNull(made.greeting), Role.REPLICA);
-            shard.opener.checkSettings(made);
-            up(made);
+        if (newLink != null && up) {
+            shard.reportIfUnexpected(address, Objects.requireNonNull(newLink.initialReplicationInfo), Role.REPLICA);
+            shard.opener.checkSettings(newLink);
+            onAvailable(newLink);
         } else {
             log.debug("No connection to replica {}: {}", address, String.valueOf(failure));
-            if (made != null) {
-                made.close();
+            if (newLink != null) {
+                newLink.close();
             }
         }
     }
 
     /** Closes the link to a replica that serves no reads now, because it loads its data or has lost its primary. */
-    void unusable(NodeLink from, String why) {
-        log.debug("Replica {} cannot be read from: {}", address, why);
-        from.close();
+    void closeUnusable(NodeLink source, String reason) {
+        log.debug("Replica {} cannot be read from: {}", address, reason);
+        source.close();
     }
 
-    void silent(NodeLink from, long forNanos) {
-        if (takeOutOfUse(from)) {
-            shard.suspect(address, "no answer for " + Durations.text(forNanos));
-            report(from, false);
+    void onUnresponsive(NodeLink source, long durationNanos) {
+        if (markUnusable(source)) {
+            shard.requestProbe(address, "no answer for " + Durations.format(durationNanos));
+            publishAvailability(source, false);
         }
-        if (forNanos > ShardContext.HALF_OPEN_AFTER && shard.answersProbes(address)) {
-            from.close();
+        if (durationNanos > ShardContext.HALF_OPEN_AFTER_NANOS && shard.isReachable(address)) {
+            source.close();
         }
     }
 
-    private synchronized boolean takeOutOfUse(NodeLink from) {
-        boolean was = usable == from;
-        if (was) {
-            usable = null;
-            pursued.set(false); // the INFO in flight may never be answered
+    private synchronized boolean markUnusable(NodeLink source) {
+        boolean wasUsable = usableLink == source;
+        if (wasUsable) {
+            usableLink = null;
+            pollPending.set(false); // the INFO in flight may never be answered
         }
-        return was;
+        return wasUsable;
     }
 
-    void answering(NodeLink from) {
-        boolean back;
+    void onResponsive(NodeLink source) {
+        boolean recovered;
         synchronized (this) {
-            back = link == from && wanted && usable == null && !from.isDead();
-            if (back) {
-                usable = from;
+            recovered = link == source && active && usableLink == null && !source.isDead();
+            if (recovered) {
+                usableLink = source;
             }
         }
-        if (back) {
-            up(from);
+        if (recovered) {
+            onAvailable(source);
         }
     }
 
     /** Listeners learn of a former primary only once it follows the new one, and the lane has a new link to it. */
-    private void up(NodeLink from) {
-        replicas.owner.replicasChanged();
-        report(from, true);
+    private void onAvailable(NodeLink source) {
+        router.owner.onReplicasChanged();
+        publishAvailability(source, true);
         measure();
     }
 
-    private void report(NodeLink from, boolean up) {
-        if (!from.landing.isPrimary()) {
-            shard.events.replicaChanged(new ReplicaEvent(shard.name(), address), up);
+    private void publishAvailability(NodeLink source, boolean up) {
+        if (!source.reachedServer.isPrimary()) {
+            shard.events.onReplicaChanged(new ReplicaEvent(shard.name(), address), up);
         }
     }
 
-    void lost(NodeLink from) {
-        boolean was = takeOutOfUse(from);
+    void onLinkLost(NodeLink source) {
+        boolean wasUsable = markUnusable(source);
         synchronized (this) {
-            if (link == from) {
+            if (link == source) {
                 link = null;
-                traffic = null;
+                handler = null;
                 connect();
             }
         }
-        if (was) {
-            shard.suspect(address, "connection lost");
-            report(from, false);
+        if (wasUsable) {
+            shard.requestProbe(address, "connection lost");
+            publishAvailability(source, false);
         }
     }
 
     void close() {
         NodeLink last;
         synchronized (this) {
-            wanted = false;
+            active = false;
             last = link;
-            usable = null;
+            usableLink = null;
         }
         if (last != null) {
-            last.retire();
+            last.closeGracefully();
         }
     }
 }

@@ -12,7 +12,10 @@ import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Selects the replicas that get the first try of a read. Immutable. */
+/**
+ * Selects the replicas that a read tries first, by subnet, host pattern, zone or latency. Each replica is represented by its connection, a
+ * {@link ReplicaLane}. Immutable.
+ */
 public final class ReplicaPreference {
 
     public static final ReplicaPreference NONE = new ReplicaPreference(lanes -> lanes, false);
@@ -80,9 +83,10 @@ public final class ReplicaPreference {
     }
 
     private static List<ReplicaLane> nearest(List<ReplicaLane> lanes) {
-        long min = lanes.stream().mapToLong(ReplicaLane::roundTripNanos).min().orElseThrow();
+        long minNanos =
+                lanes.stream().mapToLong(ReplicaLane::roundTripNanos).min().orElseThrow();
         return lanes.stream()
-                .filter(lane -> lane.roundTripNanos() - min <= LATENCY_TOLERANCE_NANOS + min / 4)
+                .filter(lane -> lane.roundTripNanos() - minNanos <= LATENCY_TOLERANCE_NANOS + minNanos / 4)
                 .toList();
     }
 

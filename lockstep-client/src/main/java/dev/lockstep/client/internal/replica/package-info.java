@@ -1,6 +1,6 @@
 /**
- * Decides whether a replica may answer a read. {@code Replicas} picks a replica, and {@code ReplicaTraffic} judges its reply. Knows
- * nothing of writes.
+ * Reads from replicas. {@code ReplicaRouter} picks a replica, and {@code ReplicaLinkHandler} checks that its reply is fresh enough. Sends
+ * no application writes.
  */
 @NullMarked
 package dev.lockstep.client.internal.replica;

@@ -10,37 +10,37 @@ final class DispatchBarrier {
      * that see the change can raise it. */
 
     private static final int STRIPES = 16;
-    private static final int SPREAD = 32;
+    private static final int STRIPE_PADDING = 32;
 
-    private final AtomicIntegerArray inside = new AtomicIntegerArray(STRIPES * SPREAD);
+    private final AtomicIntegerArray activeCounts = new AtomicIntegerArray(STRIPES * STRIPE_PADDING);
 
     /** Returns the stripe to pass to {@link #leave}. */
     int enter() {
-        int stripe = ((int) Thread.currentThread().getId() & (STRIPES - 1)) * SPREAD;
-        inside.getAndIncrement(stripe);
+        int stripe = ((int) Thread.currentThread().getId() & (STRIPES - 1)) * STRIPE_PADDING;
+        activeCounts.getAndIncrement(stripe);
         return stripe;
     }
 
     void leave(int stripe) {
-        inside.getAndDecrement(stripe);
+        activeCounts.getAndDecrement(stripe);
     }
 
     /** Begins to wait for the threads that are inside now. */
-    Wait begin() {
+    Wait startWait() {
         return new Wait();
     }
 
     /** The wait for the threads that were inside at one moment. Only one thread at a time may use it. */
     final class Wait {
 
-        private int left = STRIPES;
+        private int remainingStripes = STRIPES;
 
         /** Whether all those threads have left. */
-        boolean isOver() {
-            while (left > 0 && inside.get((left - 1) * SPREAD) == 0) {
-                left--;
+        boolean isDone() {
+            while (remainingStripes > 0 && activeCounts.get((remainingStripes - 1) * STRIPE_PADDING) == 0) {
+                remainingStripes--;
             }
-            return left == 0;
+            return remainingStripes == 0;
         }
     }
 }

@@ -1,8 +1,8 @@
 package dev.lockstep.client.internal.route;
 
-import dev.lockstep.client.internal.link.Landing;
 import dev.lockstep.client.internal.link.LinkIdentity;
 import dev.lockstep.client.internal.link.LinkOpener;
+import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.topology.NodeAddress;
 import java.util.concurrent.RejectedExecutionException;
@@ -31,7 +31,7 @@ public final class ExclusiveLink {
 
     public final ShardRoute shard;
     public final Connection connection;
-    public final Landing landing;
+    public final ReachedServer reachedServer;
     public final LinkIdentity identity;
 
     /** Identifies the credentials with which it has logged in. */
@@ -41,22 +41,22 @@ public final class ExclusiveLink {
     private volatile @Nullable Borrower borrower;
     private volatile boolean closed;
 
-    public ExclusiveLink(ShardRoute shard, LinkOpener.Greeted greeted, String process, String loginId) {
+    public ExclusiveLink(ShardRoute shard, LinkOpener.Handshake handshake, String serverId, String loginId) {
         this.shard = shard;
-        this.connection = greeted.connection();
-        this.landing = greeted.landing();
-        this.identity = greeted.as(process);
+        this.connection = handshake.connection();
+        this.reachedServer = handshake.reachedServer();
+        this.identity = handshake.toIdentity(serverId);
         this.loginId = loginId;
         shard.exclusives.add(this);
-        execute(() -> connection.onLoss(this::lost));
+        execute(() -> connection.onLoss(this::onDisconnected));
     }
 
     public NodeAddress address() {
-        return landing.address();
+        return reachedServer.address();
     }
 
-    public boolean hasHistory() {
-        return landing.standing().info() != null;
+    public boolean hasReplicationInfo() {
+        return reachedServer.standing().info() != null;
     }
 
     public boolean isOpen() {
@@ -68,9 +68,9 @@ public final class ExclusiveLink {
     }
 
     /** Returns the link to the pool. It must be in the state of a new connection. */
-    public void release(long lastUsedAt) {
+    public void release(long lastUsedAtNanos) {
         borrower = null;
-        shard.idleExclusives.offer(this, lastUsedAt);
+        shard.idleExclusives.offer(this, lastUsedAtNanos);
     }
 
     public void execute(Runnable task) {
@@ -78,14 +78,14 @@ public final class ExclusiveLink {
             connection.execute(task);
         } catch (RejectedExecutionException | IllegalStateException closedOrLost) {
             closed = true;
-            lost();
+            onDisconnected();
         }
     }
 
     /** Does nothing while an earlier timer runs, so that a busy link needs no timer for each borrower. */
     public void startTimer() {
         if (timerRunning.compareAndSet(false, true)) {
-            shard.context.scheduler.later(
+            shard.context.scheduler.schedule(
                     TIMER_NANOS,
                     () -> execute(() -> {
                         timerRunning.set(false);
@@ -99,19 +99,19 @@ public final class ExclusiveLink {
     }
 
     /** Closes the link if another process has become the primary, since its writes would be lost. */
-    void movedTo(String process) {
-        if (!identity.process().equals(process)) {
+    void onPrimaryConnected(String serverId) {
+        if (!identity.serverId().equals(serverId)) {
             close();
         }
     }
 
-    private void lost() {
+    private void onDisconnected() {
         boolean unexpected = !closed && borrower != null;
         closed = true;
         shard.exclusives.remove(this);
         notifyBorrower(Borrower::onLoss);
         if (unexpected) {
-            shard.context.suspect(address(), "exclusive connection lost");
+            shard.context.requestProbe(address(), "exclusive connection lost");
         }
     }
 

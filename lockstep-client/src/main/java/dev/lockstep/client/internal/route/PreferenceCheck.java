@@ -15,21 +15,21 @@ public final class PreferenceCheck {
 
     private static final int MAX_LISTED = 6;
 
-    private final Routes routes;
+    private final RoutingTable routes;
     private int remainingChecks = CHECKS_BEFORE_WARNING;
 
-    public PreferenceCheck(Routes routes) {
+    public PreferenceCheck(RoutingTable routes) {
         this.routes = routes;
     }
 
     /** To be called once a second. */
     public void run() {
-        if (remainingChecks == 0 || routes.all().stream().anyMatch(shard -> shard.replicas.matchesPreference())) {
+        if (remainingChecks == 0 || routes.shards().stream().anyMatch(shard -> shard.replicas.matchesPreference())) {
             remainingChecks = 0;
             return;
         }
-        List<NodeAddress> replicas = routes.all().stream()
-                .flatMap(shard -> shard.replicas.connected().stream())
+        List<NodeAddress> replicas = routes.shards().stream()
+                .flatMap(shard -> shard.replicas.connectedAddresses().stream())
                 .limit(MAX_LISTED)
                 .toList();
         if (!replicas.isEmpty() && --remainingChecks == 0) {

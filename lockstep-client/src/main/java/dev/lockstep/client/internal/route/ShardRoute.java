@@ -7,9 +7,9 @@ import dev.lockstep.client.internal.call.CallDestination;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.durable.GroupCommit;
-import dev.lockstep.client.internal.durable.Losses;
-import dev.lockstep.client.internal.history.Floor;
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.durable.LostWriteTracker;
+import dev.lockstep.client.internal.history.PositionMark;
+import dev.lockstep.client.internal.history.ReadFloor;
 import dev.lockstep.client.internal.history.ShardHistory;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
@@ -19,7 +19,7 @@ import dev.lockstep.client.internal.primary.BlockingLane;
 import dev.lockstep.client.internal.primary.IdlePool;
 import dev.lockstep.client.internal.primary.PrimaryLane;
 import dev.lockstep.client.internal.primary.PrimaryLaneOwner;
-import dev.lockstep.client.internal.replica.Replicas;
+import dev.lockstep.client.internal.replica.ReplicaRouter;
 import dev.lockstep.client.internal.runtime.Limits;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -39,11 +39,17 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One shard as a call sees it. The route chooses a lane for the call, and notes what the reply shows before the caller gets it. Thread-safe. */
-public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Replicas.Owner, TrackedLane.Owner {
+/**
+ * Routes calls within one shard, and connects the shard's components. Thread-safe.
+ *
+ * <p>{@link #submit} chooses a lane (a managed connection): primary, replica, blocking, or tracked for near caches. {@link #completeCall}
+ * raises the session's read floor (the lowest replication position that it may read from), journals writes, and waits for replicas if
+ * required. A mark is a placeholder for a position, which the primary's next INFO resolves.
+ */
+public final class ShardRoute implements CallDestination, PrimaryLaneOwner, ReplicaRouter.Owner, TrackedLane.Owner {
 
-    /** Proxies close idle connections, often after 30 s, and load balancers drop them without a word. */
-    private static final int BEATS_PER_KEEP_ALIVE = 10;
+    /** Proxies close idle connections, often after 30 s, and load balancers drop them silently. */
+    private static final int TICKS_PER_KEEP_ALIVE = 10;
 
     private static final Logger log = LoggerFactory.getLogger(ShardRoute.class);
 
@@ -52,8 +58,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     public final PrimaryLane primary;
     final TrackedLane tracked;
     public final BlockingLane blocking;
-    public final GroupCommit commit;
-    public final Losses losses;
+    public final GroupCommit groupCommit;
+    public final LostWriteTracker lostWrites;
 
     public final IdlePool<ExclusiveLink> idleExclusives = new IdlePool<>(ExclusiveLink::close);
 
@@ -63,30 +69,30 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     /** Whether the topology gives the shard any slot. */
     volatile boolean ownsSlots;
 
-    /** The configuration epoch up to which the history's arrival covers all slots. */
-    volatile long epoch;
+    /** The cluster configuration epoch up to which the position required of replicas covers all imported slots. */
+    volatile long configEpoch;
 
-    private final Routes routes;
+    private final RoutingTable routes;
     private final SlotOwnershipCheck ownership;
-    final Replicas replicas;
+    final ReplicaRouter replicas;
 
     /** The servers that a REPLICAOF has reached. The log names each once. */
     private final Set<NodeAddress> roleChanged = ConcurrentHashMap.newKeySet();
 
-    private int beats;
+    private int ticks;
 
-    ShardRoute(ShardContext context, Routes routes, Limits limits) {
+    ShardRoute(ShardContext context, RoutingTable routes, Limits limits) {
         this.context = context;
         this.routes = routes;
         this.ownership = new SlotOwnershipCheck(this, routes);
         this.history = context.history;
         this.primary = new PrimaryLane(context, this, limits);
-        this.replicas =
-                new Replicas(context, primary, this, limits.replicaPatience().toNanos(), routes.replicaPreference);
-        this.tracked = new TrackedLane(context, primary, this, routes.trackers);
+        this.replicas = new ReplicaRouter(
+                context, primary, this, limits.maxReplicaWait().toNanos(), routes.replicaPreference);
+        this.tracked = new TrackedLane(context, primary, this, routes.nearCaches);
         this.blocking = new BlockingLane(context, primary, this);
-        this.commit = new GroupCommit(history, replicas::copies, context.counters);
-        this.losses = new Losses(context, primary, replicas, this::has, limits.journalBytes());
+        this.groupCommit = new GroupCommit(history, replicas::statuses, context.counters);
+        this.lostWrites = new LostWriteTracker(context, primary, replicas, this::hasNode, limits.maxJournalBytes());
     }
 
     public String name() {
@@ -96,11 +102,11 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     @Override
     public void submit(Call call) {
         CommandTraits traits = call.traits;
-        call.goesTo(this);
+        call.setDestination(this);
         if (traits.access() == CommandTraits.Access.SCAN) {
-            routes.scans.continues(call, name());
+            routes.scanCursors.bindToServer(call, name());
         } else if (call.command.getType() == CommandType.SCRIPT) {
-            routes.scripts.seen(call);
+            routes.scripts.recordIfLoad(call);
         }
         if (traits.blocks(call.request)) {
             blocking.submit(call); // later calls may overtake it
@@ -115,13 +121,13 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     }
 
     private void submitRead(Call call) {
-        Floor floor = call.floor(history);
-        if (floor.hasUncheckedToken() && primary.address() != null) {
-            floor.checkToken(primary::now);
+        ReadFloor floor = call.floor(history);
+        if (floor.hasUncheckedToken() && primary.openAddress() != null) {
+            floor.checkToken(primary::currentMark);
         }
         if (call.followsPendingWrite()) {
             replicas.submitToPrimary(call);
-        } else if (call.keep != null && tracked.send(call)) {
+        } else if (call.cacheFill != null && tracked.send(call)) {
             return;
         } else if (replicas.accepts(call)) {
             replicas.submit(call);
@@ -136,7 +142,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         for (int i = 0; i < calls.size(); i++) {
             Call call = calls.get(i);
             if (isPlain(call)) {
-                call.goesTo(this);
+                call.setDestination(this);
             } else {
                 sendTogether(calls.subList(from, i));
                 submit(call);
@@ -161,59 +167,59 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     }
 
     /** Sends the call to the primary after an {@code ASKING}: the shard is importing the slot, and has the key already. */
-    void ask(Call call) {
-        call.goesTo(this);
-        call.asking = true;
+    void submitAsking(Call call) {
+        call.setDestination(this);
+        call.needsAsking = true;
         primary.submit(call);
     }
 
     @Override
-    public void answer(Attempt attempt, Call call) {
-        Floor floor = call.floor(history);
-        Mark mark = attempt.mark;
-        Position seen = attempt.seen;
-        if (mark != null && call.fellToPrimary) {
+    public void completeCall(Attempt attempt, Call call) {
+        ReadFloor floor = call.floor(history);
+        PositionMark mark = attempt.mark;
+        Position observedPosition = attempt.observedPosition;
+        if (mark != null && call.fellBackToPrimary) {
             context.counters.primaryReads.increment();
             if (call.foundNoReplica) {
-                context.counters.fallbacks.increment();
+                context.counters.fallbacksToPrimary.increment();
             }
         }
         if (mark != null) {
             floor.raise(call.buckets, mark);
-        } else if (seen != null) {
-            floor.raise(call.buckets, seen);
+        } else if (observedPosition != null) {
+            floor.raise(call.buckets, observedPosition);
         }
-        if (call.policy.onRollback() == OnRollback.FAIL && call.traits.isRead() && floor.takeRollback()) {
+        if (call.policy.onRollback() == OnRollback.FAIL && call.traits.isRead() && floor.getAndClearRollback()) {
             boolean thrown = call.fail(new StaleReadException("A failover of shard " + name()
                     + " took back writes that this session had seen. The session continues with the data of the"
                     + " new primary: read again what you need"));
-            if (!thrown) { // the read had timed out, so the next one must tell
-                floor.doubt();
+            if (!thrown) { // the read had timed out, so the next one must report the rollback
+                floor.flagRollback();
             }
             return;
         }
         String error = attempt.replyError();
         boolean succeeded = error == null;
         if (succeeded && call.traits.access() == CommandTraits.Access.SCAN) {
-            attempt.beforeDelivery = () -> routes.scans.answered(call, attempt.link.identity.process());
+            attempt.beforeDelivery = () -> routes.scanCursors.recordCursor(call, attempt.link.identity.serverId());
         } else if (succeeded && call.traits.access() == CommandTraits.Access.ROLE_CHANGE) {
-            tellWhereItRan(call, attempt.link.address);
+            warnOfRoleChange(call, attempt.link.address);
         } else if (call.mayHaveWritten(error)) {
-            if (!call.foundKeyTaken(attempt::isBare)) {
-                losses.wrote(call, mark);
+            if (!call.wasSkippedAsKeyExists(attempt::mayIndicateMissingKey)) {
+                lostWrites.recordWrite(call, mark);
             }
-            call.policy.floors().wrote(call.buckets, mark, history);
+            call.policy.floors().recordWrite(call.buckets, mark, history);
         }
         if (succeeded && call.isDurable() && call.isWrite()) {
-            replicas.hurry();
-            commit.await(call, mark, attempt::deliver, context.scheduler.now());
+            replicas.resetPollBackoff();
+            groupCommit.awaitConfirmation(call, mark, attempt::deliver, context.scheduler.nowNanos());
         } else {
             attempt.deliver();
         }
     }
 
-    /** The caller named no server, and the reply names none. */
-    private void tellWhereItRan(Call call, NodeAddress server) {
+    /** Logs which server a REPLICAOF reached, since neither the caller nor the reply names it. */
+    private void warnOfRoleChange(Call call, NodeAddress server) {
         if (roleChanged.add(server)) {
             log.warn(
                     "{} reached {}, which was the primary of shard {}. A view follows the primary, so the next call may reach another"
@@ -225,25 +231,25 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     }
 
     @Override
-    public void redirected(Call call, Redirect redirect) {
-        context.counters.retried.increment();
-        routes.redirected(call, redirect, this);
+    public void onRedirect(Call call, Redirect redirect) {
+        context.counters.callsRetried.increment();
+        routes.onRedirect(call, redirect, this);
     }
 
     @Override
-    public boolean hasLeft(Call call) {
-        if (!context.slotsMove) {
-            return routes.hasSlots();
+    public boolean hasSlotMoved(Call call) {
+        if (!context.isCluster) {
+            return routes.hasSlotTable();
         }
-        return !call.asking && (call.slot < 0 ? primary.isClosed() : routes.destination(call.slot) != this);
+        return !call.needsAsking && (call.slot < 0 ? primary.isClosed() : routes.destination(call.slot) != this);
     }
 
     @Override
-    public void passOn(Call call) {
+    public void forwardToSlotOwner(Call call) {
         if (!call.isDone()) {
-            call.takeBack();
-            if (context.slotsMove) {
-                context.scheduler.later(0, () -> routes.submit(call));
+            call.markUnsent();
+            if (context.isCluster) {
+                context.scheduler.schedule(0, () -> routes.submit(call));
             } else {
                 routes.dispatchInCluster.accept(
                         call); // at once, for the order. This lane has no link, and takes no call any more
@@ -252,43 +258,43 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     }
 
     @Override
-    public void again(Call call) {
-        call.takeBack();
-        context.counters.retried.increment();
+    public void resubmit(Call call) {
+        call.markUnsent();
+        context.counters.callsRetried.increment();
         routes.submit(call);
     }
 
     @Override
-    public int moves(int slot) {
-        return routes.moves(slot);
+    public int slotMoveCount(int slot) {
+        return routes.slotMoveCount(slot);
     }
 
     @Override
-    public boolean owns(int slot, int moves) {
-        return slot < 0 || (routes.moves(slot) == moves && routes.destination(slot) == this);
+    public boolean owns(int slot, int slotMoveCount) {
+        return slot < 0 || (routes.slotMoveCount(slot) == slotMoveCount && routes.destination(slot) == this);
     }
 
     @Override
-    public String trouble() {
-        return primary.trouble();
+    public String waitReason() {
+        return primary.waitReason();
     }
 
     /** Makes the replicas confirm soon, for a durable write that another connection has made. */
-    public void hurry() {
-        primary.demand();
-        replicas.hurry();
+    public void expediteConfirmation() {
+        primary.trackPositionEagerly();
+        replicas.resetPollBackoff();
     }
 
-    public void suspectPrimary(String why) {
+    public void requestPrimaryProbe(String reason) {
         NodeAddress node = primary.target();
         if (node != null) {
-            context.suspect(node, why);
+            context.requestProbe(node, reason);
         }
     }
 
     @Override
-    public boolean has(NodeAddress node) {
-        return replicas.has(node) || node.equals(primary.target());
+    public boolean hasNode(NodeAddress node) {
+        return replicas.hasNode(node) || node.equals(primary.target());
     }
 
     @Override
@@ -297,8 +303,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     }
 
     @Override
-    public void primaryUnavailable(NodeLink link) {
-        replicas.primaryUnavailable(link);
+    public void onPrimaryUnavailable(NodeLink link) {
+        replicas.onPrimaryUnavailable(link);
     }
 
     /**
@@ -306,49 +312,50 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
      *
      * @param initial whether the client knows of no earlier owner
      */
-    void slotArrives(boolean initial) {
+    void onSlotImported(boolean initial) {
         // A client that has just started has seen no key elsewhere, so its reads need not wait for its first link.
         if (!initial || history.lineage() != null) {
-            history.slotArrives(primary.now());
+            history.onSlotImported(primary.currentMark());
         }
     }
 
-    /** Takes the shard as the topology has it now. */
-    void follow(Shard shard) {
-        ownsSlots = !context.slotsMove || !shard.slots().isEmpty();
+    /** Applies the shard's current state from the topology. */
+    void update(Shard shard) {
+        ownsSlots = !context.isCluster || !shard.slots().isEmpty();
         Node node = shard.primary();
-        history.topologyNames(node); // before the replicas change: see agreedLineage
+        history.setTopologyPrimary(node); // before the replicas change: see agreedLineage
         if (node != null) {
-            primary.primaryIs(node);
-            pingIfDoubted();
+            primary.setPrimary(node);
+            pingIfFailingProbes();
         } else {
-            primary.sample(); // a link that only reads would not notice a demotion for a while
+            primary.requestPosition(); // a link that only reads would not notice a demotion for a while
         }
-        if (context.slotsMove && shard.epoch() != epoch) {
+        if (context.isCluster && shard.epoch() != configEpoch) {
             if (history.lineageForReads() != null) {
-                history.requireOfReplicas(primary.now()); // a slot may have left and returned between two topologies
+                history.raiseReplicaFloor(
+                        primary.currentMark()); // a slot may have left and returned between two topologies
             }
-            epoch = shard.epoch();
+            configEpoch = shard.epoch();
         }
         if (history.lineageForReads() == null && (node == null || !node.reachable())) {
-            followFurthestReplica(shard);
+            adoptMostAdvancedReplica(shard);
         }
-        ReplicationInfo leads = node == null ? null : node.info();
-        if (leads != null) {
-            replicas.listedIn(leads);
+        ReplicationInfo primaryInfo = node == null ? null : node.info();
+        if (primaryInfo != null) {
+            replicas.onPrimaryInfo(primaryInfo);
         }
-        // While the topology seeks the primary at this address, further dials could always take its turn at a load
-        // balancer.
-        NodeAddress sought = node == null && context.isStandalone() ? primary.target() : null;
-        replicas.are(shard.replicas().stream()
-                .filter(replica -> !replica.address().equals(sought))
+        // While the watcher searches for the primary at this address, do not connect to it as a replica: behind a load
+        // balancer, those connections could always take the turn that leads to the primary.
+        NodeAddress excludedAddress = node == null && context.isStandalone() ? primary.target() : null;
+        replicas.update(shard.replicas().stream()
+                .filter(replica -> !replica.address().equals(excludedAddress))
                 .toList());
-        tracked.follow();
-        replicasChanged();
+        tracked.updateLink();
+        onReplicasChanged();
     }
 
     /** A replica without a backlog has never synchronized, and may be empty. */
-    private void followFurthestReplica(Shard shard) {
+    private void adoptMostAdvancedReplica(Shard shard) {
         if (shard.nodes().allMatch(Node::isAsked)) {
             shard.replicas().stream()
                     .filter(Node::reachable)
@@ -356,90 +363,89 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
                     .filter(Objects::nonNull)
                     .filter(info -> info.role() == Role.REPLICA && info.backlogActive())
                     .max(Comparator.comparingLong(info -> info.position().offset()))
-                    .ifPresent(history::followProvisionally);
+                    .ifPresent(history::adoptProvisionalLineage);
         }
     }
 
     @Override
-    public void follow(@Nullable ReplicationInfo previous, ReplicationInfo info) {
-        history.follow(previous, info, changed -> {
-            commit.rebased();
-            losses.rebased(changed);
+    public void onPrimaryInfo(@Nullable ReplicationInfo previous, ReplicationInfo info) {
+        history.onPrimaryInfo(previous, info, newLineage -> {
+            groupCommit.onLineageChanged();
+            lostWrites.onLineageChanged(newLineage);
         });
-        if (replicas.listedIn(info)) {
-            replicasChanged();
+        if (replicas.onPrimaryInfo(info)) {
+            onReplicasChanged();
         }
     }
 
     @Override
-    public void movedTo(NodeLink link, Mark afterwards) {
-        if (history.movedTo(link.address, afterwards)) {
-            routes.reportLossAt(this);
+    public void onPrimaryConnected(NodeLink link, PositionMark currentMark) {
+        if (history.onPrimaryConnected(link.address, currentMark)) {
+            routes.reportImportLoss(this);
         }
-        if (context.slotsMove && history.arrival() == null) {
-            history.slotArrives(afterwards); // the initial slots
+        if (context.isCluster && history.replicaFloor() == null) {
+            history.onSlotImported(currentMark); // the initial slots
         }
-        String process = link.identity.process();
-        blocking.movedTo(process);
-        exclusives.forEach(exclusive -> exclusive.movedTo(process));
-        tracked.follow();
+        String serverId = link.identity.serverId();
+        blocking.onPrimaryConnected(serverId);
+        exclusives.forEach(exclusive -> exclusive.onPrimaryConnected(serverId));
+        tracked.updateLink();
         routes.onNewPrimary.run();
-        replicas.resume();
-        replicasChanged();
-        routes.scripts.load(link);
+        replicas.resumePolling();
+        onReplicasChanged();
+        routes.scripts.loadInto(link);
     }
 
     @Override
-    public boolean repairOn(NodeLink link) {
-        return losses.repairOn(link);
+    public boolean sendRepairs(NodeLink link) {
+        return lostWrites.sendRepairs(link);
     }
 
     @Override
-    public void replicasChanged() {
-        commit.heard();
-        losses.letGo();
+    public void onReplicasChanged() {
+        groupCommit.confirmWrites();
+        lostWrites.trimJournal();
     }
 
-    /** Whether the lane is open, and the topology has no answer from its primary. Perhaps that only takes no new connections. */
-    boolean isDoubted() {
-        NodeAddress open = primary.address();
-        return open != null && context.isSilent(open);
+    /** Whether the primary is connected but does not answer the topology watcher. It may only be refusing new connections. */
+    boolean isConnectedButFailingProbes() {
+        NodeAddress address = primary.openAddress();
+        return address != null && context.isUnreachable(address);
     }
 
-    private void pingIfDoubted() {
-        if (isDoubted()) {
+    private void pingIfFailingProbes() {
+        if (isConnectedButFailingProbes()) {
             primary.ping();
         }
     }
 
     /** One thread must call this method once a second. */
-    public void beat() {
+    public void tick() {
         replicas.measure();
         blocking.evictIdle();
-        idleExclusives.evictExpired(context.scheduler.now());
-        pingIfDoubted();
-        if (++beats % BEATS_PER_KEEP_ALIVE == 0) {
+        idleExclusives.evictExpired(context.scheduler.nowNanos());
+        pingIfFailingProbes();
+        if (++ticks % TICKS_PER_KEEP_ALIVE == 0) {
             primary.ping();
             exclusives.forEach(ExclusiveLink::keepAlive);
         }
     }
 
-    /** Forgets calls that have ended. */
-    void sweep() {
-        primary.sweep();
-        commit.sweep();
+    void removeCompleted() {
+        primary.removeCompleted();
+        groupCommit.removeCompleted();
     }
 
-    /** @param dissolving whether only this shard has left the deployment. Its calls then go to the present owners of their slots */
-    void close(boolean dissolving) {
-        blocking.close(dissolving);
+    /** @param shardRemoved whether only this shard has left the deployment. Its calls then go to the present owners of their slots */
+    void close(boolean shardRemoved) {
+        blocking.close(shardRemoved);
         idleExclusives.close();
         tracked.close();
         replicas.close();
-        primary.close(dissolving);
-        if (dissolving) {
-            losses.close();
-            history.dissolve();
+        primary.close(shardRemoved);
+        if (shardRemoved) {
+            lostWrites.close();
+            history.onShardRemoved();
         }
     }
 }

@@ -8,46 +8,47 @@ import java.util.Map;
 import java.util.function.IntFunction;
 
 /**
- * The names of a cluster's shards in a token: hashes of the slots that they own.
+ * The labels that identify a cluster's shards in a session token, which maps labels to replication positions. A label is a hash of the
+ * shard's slots, so it is the same in every process, and changes when a slot moves.
  *
- * @param changes the labels are valid while the table of owners has had this number of changes
+ * @param changeCount the routing table's change count for which the labels are valid
  */
-public record SlotLabels(int changes, Map<ShardRoute, String> texts) {
+public record SlotLabels(int changeCount, Map<ShardRoute, String> byShard) {
 
     private static final String PREFIX = "slots-";
 
     /** The label of a token's entry which says that the session has seen nothing of the shards without an entry. */
     public static final String OTHERS_UNSEEN = PREFIX + "f".repeat(16);
 
-    static SlotLabels of(int changes, List<ShardRoute> shards, int slots, IntFunction<?> owners) {
+    static SlotLabels of(int changeCount, List<ShardRoute> shards, int slots, IntFunction<?> owners) {
         Map<ShardRoute, Long> sums = new HashMap<>();
         shards.forEach(shard -> sums.put(shard, 0L));
         for (int slot = 0; slot < slots; slot++) {
             Object entry = owners.apply(slot);
-            if ((entry instanceof Crossing crossing ? crossing.owner : entry) instanceof ShardRoute owner) {
-                sums.merge(owner, mixed(slot), Long::sum);
+            if ((entry instanceof SlotHandoff handoff ? handoff.owner : entry) instanceof ShardRoute owner) {
+                sums.merge(owner, hash(slot), Long::sum);
             }
         }
-        Map<ShardRoute, String> texts = new HashMap<>();
-        sums.forEach((shard, sum) -> texts.put(shard, PREFIX + HexFormat.of().toHexDigits(sum)));
-        return new SlotLabels(changes, texts);
+        Map<ShardRoute, String> byShard = new HashMap<>();
+        sums.forEach((shard, sum) -> byShard.put(shard, PREFIX + HexFormat.of().toHexDigits(sum)));
+        return new SlotLabels(changeCount, byShard);
     }
 
-    /** A label that matches no shard, for a position that does not suffice for any set of slots. */
+    /** A label that matches no shard, for a position that is not known to cover all of its shard's slots. */
     public static String unmatched(Position position) {
         return PREFIX + position.history().substring(position.history().length() - 16);
     }
 
     /** Whether the label is that of a cluster's shard. */
-    public static boolean isOne(String label) {
+    public static boolean isSlotLabel(String label) {
         return label.startsWith(PREFIX);
     }
 
     /** A number that looks random, and is the same for the same slot in every process. */
-    private static long mixed(int slot) {
-        long mixed = (slot + 1) * 0x9E3779B97F4A7C15L;
-        mixed = (mixed ^ (mixed >>> 30)) * 0xBF58476D1CE4E5B9L;
-        mixed = (mixed ^ (mixed >>> 27)) * 0x94D049BB133111EBL;
-        return mixed ^ (mixed >>> 31);
+    private static long hash(int slot) {
+        long hash = (slot + 1) * 0x9E3779B97F4A7C15L;
+        hash = (hash ^ (hash >>> 30)) * 0xBF58476D1CE4E5B9L;
+        hash = (hash ^ (hash >>> 27)) * 0x94D049BB133111EBL;
+        return hash ^ (hash >>> 31);
     }
 }

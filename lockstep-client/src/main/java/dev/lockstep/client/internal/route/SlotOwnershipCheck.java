@@ -1,7 +1,7 @@
 package dev.lockstep.client.internal.route;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.runtime.Scheduler;
@@ -17,8 +17,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the primaries of all other shards whether they own or import a slot of a shard whose primary is down. If none does, a key that a
- * replica lacks has not migrated. All reads that have asked before a round of {@code CLUSTER NODES} begins share it. Thread-safe.
+ * Checks whether a replica's "no such key" reply can be trusted while its primary is down. It sends {@code CLUSTER NODES} to the primaries
+ * of all other shards: if none owns or imports the slot, the key has not migrated. All reads submitted before a round starts share it.
+ * Thread-safe.
  */
 final class SlotOwnershipCheck {
 
@@ -29,8 +30,8 @@ final class SlotOwnershipCheck {
 
     private record Waiter(int slot, Consumer<Boolean> onResult) {}
 
-    private final ShardRoute home;
-    private final Routes routes;
+    private final ShardRoute ownShard;
+    private final RoutingTable routes;
     private final Scheduler scheduler;
 
     @GuardedBy("this")
@@ -40,8 +41,8 @@ final class SlotOwnershipCheck {
     @GuardedBy("this")
     private boolean busy;
 
-    SlotOwnershipCheck(ShardRoute home, Routes routes) {
-        this.home = home;
+    SlotOwnershipCheck(ShardRoute ownShard, RoutingTable routes) {
+        this.ownShard = ownShard;
         this.routes = routes;
         this.scheduler = routes.environment.scheduler();
     }
@@ -51,7 +52,7 @@ final class SlotOwnershipCheck {
         waiters.add(new Waiter(slot, onResult));
         if (!busy) {
             busy = true;
-            scheduler.later(0, this::startRound);
+            scheduler.schedule(0, this::startRound);
         }
     }
 
@@ -72,7 +73,7 @@ final class SlotOwnershipCheck {
      *
      * @param knownEpoch the shard's configuration epoch. It is higher by now if a slot has left the shard and returned unnoticed
      */
-    static @Nullable BitSet doubtfulSlots(@Nullable String clusterNodes, long knownEpoch, int knownPrimaries) {
+    static @Nullable BitSet possiblyMigratedSlots(@Nullable String clusterNodes, long knownEpoch, int knownPrimaries) {
         List<NodeLine> lines;
         try {
             lines = clusterNodes == null ? List.of() : NodeLine.parseAll(clusterNodes);
@@ -86,22 +87,22 @@ final class SlotOwnershipCheck {
         if (primaries.size() > knownPrimaries || primaries.stream().noneMatch(NodeLine::isMyself)) {
             return null;
         }
-        BitSet doubtful = new BitSet();
+        BitSet possiblyMigrated = new BitSet();
         for (NodeLine line : primaries) {
-            line.importing().keySet().forEach(doubtful::set);
+            line.importing().keySet().forEach(possiblyMigrated::set);
             if (line.isMyself() || line.epoch() != knownEpoch) {
-                doubtful.or(line.slots());
+                possiblyMigrated.or(line.slots());
             }
         }
-        return doubtful;
+        return possiblyMigrated;
     }
 
-    private final class Round implements Attempt.Own {
+    private final class Round implements Attempt.Callback {
 
         private final List<Waiter> batch;
-        private final List<ShardRoute> shards = routes.all();
+        private final List<ShardRoute> shards = routes.shards();
         private final Map<ShardRoute, NodeLink> links = new LinkedHashMap<>();
-        private final BitSet doubtful = new BitSet();
+        private final BitSet possiblyMigrated = new BitSet();
 
         /** The replies that are still to come, and one for {@link #start}. Zero once the round has ended. */
         @GuardedBy("this")
@@ -113,45 +114,45 @@ final class SlotOwnershipCheck {
 
         void start() {
             for (ShardRoute shard : shards) {
-                NodeLink link = shard == home ? null : shard.primary.steady();
+                NodeLink link = shard == ownShard ? null : shard.primary.stableLink();
                 if (link != null) {
                     links.put(shard, link);
                 }
             }
-            boolean sent = shards.contains(home)
+            boolean sent = shards.contains(ownShard)
                     && links.size() == shards.size() - 1
                     && links.values().stream()
-                            .allMatch(link -> link.send(OwnCommand.text(CommandType.CLUSTER, "NODES"), this));
-            add(sent ? new BitSet() : null);
-            scheduler.later(LINK_POLL_NANOS, this::pollLinks);
+                            .allMatch(link -> link.send(InternalCommands.text(CommandType.CLUSTER, "NODES"), this));
+            addResult(sent ? new BitSet() : null);
+            scheduler.schedule(LINK_POLL_NANOS, this::pollLinks);
         }
 
         @Override
-        public void answered(Attempt reply) {
-            add(doubtfulSlots((String) reply.getOutput().get(), home.epoch, shards.size()));
+        public void onReply(Attempt reply) {
+            addResult(possiblyMigratedSlots((String) reply.getOutput().get(), ownShard.configEpoch, shards.size()));
         }
 
         /** The reads must not wait here for another shard's failover. */
         private void pollLinks() {
-            if (links.entrySet().stream().anyMatch(each -> each.getKey().primary.steady() != each.getValue())) {
-                add(null);
-            } else if (isOpen()) {
-                scheduler.later(LINK_POLL_NANOS, this::pollLinks);
+            if (links.entrySet().stream().anyMatch(each -> each.getKey().primary.stableLink() != each.getValue())) {
+                addResult(null);
+            } else if (isRunning()) {
+                scheduler.schedule(LINK_POLL_NANOS, this::pollLinks);
             }
         }
 
-        private synchronized boolean isOpen() {
+        private synchronized boolean isRunning() {
             return outstanding > 0;
         }
 
-        /** @param slots null for all */
-        private void add(@Nullable BitSet slots) {
+        /** @param slots the slots that may have migrated; null for all, which ends the round */
+        private void addResult(@Nullable BitSet slots) {
             synchronized (this) {
                 if (outstanding == 0) {
                     return;
                 }
                 if (slots != null) {
-                    doubtful.or(slots);
+                    possiblyMigrated.or(slots);
                 }
                 outstanding = slots == null ? 0 : outstanding - 1;
                 if (outstanding > 0) {
@@ -160,9 +161,9 @@ final class SlotOwnershipCheck {
             }
             long pauseNanos = Math.max(
                     PAUSE_PER_SHARD_NANOS * shards.size(),
-                    routes.environment.topology().questionPause());
-            scheduler.later(pauseNanos, SlotOwnershipCheck.this::startRound);
-            batch.forEach(waiter -> waiter.onResult.accept(slots != null && !doubtful.get(waiter.slot)));
+                    routes.environment.topology().pollDelayNanos());
+            scheduler.schedule(pauseNanos, SlotOwnershipCheck.this::startRound);
+            batch.forEach(waiter -> waiter.onResult.accept(slots != null && !possiblyMigrated.get(waiter.slot)));
         }
     }
 }

@@ -2,7 +2,7 @@ package dev.lockstep.client.internal.route;
 
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.CallDestination;
-import dev.lockstep.client.internal.call.Deadlines;
+import dev.lockstep.client.internal.call.DeadlineSweeper;
 import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * <p>It inspects the open calls instead of admitting new ones, because a frozen primary takes calls before anybody knows that it is frozen.
  * Asynchronous calls count too, because frameworks block on their futures where the client cannot see it.
  */
-public final class WaitingThreadLimit implements Deadlines.Limiter {
+public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
 
     /** A slow command, a reconnection, a slot move or a switchover stalls calls for less than this. */
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -42,66 +42,67 @@ public final class WaitingThreadLimit implements Deadlines.Limiter {
      */
     private record Group(@Nullable ShardRoute shard, boolean blocking) {}
 
-    private final Routes routes;
+    private final RoutingTable routes;
     private final int maxThreads;
     private final String reason;
-    private final Map<Group, Long> enforcedUntil = new HashMap<>();
-    private IdentityHashMap<Call, Long> stalledSince = new IdentityHashMap<>();
-    private long inspectedAt;
+    private final Map<Group, Long> enforcedUntilNanos = new HashMap<>();
+    private IdentityHashMap<Call, Long> stalledSinceNanos = new IdentityHashMap<>();
+    private long inspectedAtNanos;
 
-    public WaitingThreadLimit(Routes routes, int maxThreads) {
+    public WaitingThreadLimit(RoutingTable routes, int maxThreads) {
         this.routes = routes;
         this.maxThreads = maxThreads;
         this.reason = "while the limit of waiting threads was reached (maxWaitingThreads is " + maxThreads + ")";
     }
 
     @Override
-    public boolean enforce(List<Call> open, long now) {
-        if (!stalledSince.isEmpty() && now - inspectedAt < stalledSince.size() * PAUSE_PER_CALL_NANOS) {
+    public boolean enforce(List<Call> pending, long nowNanos) {
+        if (!stalledSinceNanos.isEmpty()
+                && nowNanos - inspectedAtNanos < stalledSinceNanos.size() * PAUSE_PER_CALL_NANOS) {
             return false;
         }
-        inspectedAt = now;
+        inspectedAtNanos = nowNanos;
         Map<Group, List<Call>> groups = new LinkedHashMap<>();
-        IdentityHashMap<Call, Long> previous = stalledSince;
-        stalledSince = new IdentityHashMap<>();
-        for (Call call : open) {
-            Group group = call.isDone() || call.isFromEventLoop() ? null : groupOf(call, now);
+        IdentityHashMap<Call, Long> previous = stalledSinceNanos;
+        stalledSinceNanos = new IdentityHashMap<>();
+        for (Call call : pending) {
+            Group group = call.isDone() || call.isFromEventLoop() ? null : groupOf(call, nowNanos);
             if (group != null) {
                 groups.computeIfAbsent(group, absent -> new ArrayList<>()).add(call);
-                stalledSince.put(call, previous.getOrDefault(call, now));
-                if (isPastGrace(call, now)) {
+                stalledSinceNanos.put(call, previous.getOrDefault(call, nowNanos));
+                if (isPastGrace(call, nowNanos)) {
                     // Outlasts this call, so that its timeout starts no new grace period.
-                    enforcedUntil.put(group, now + 2 * GRACE_NANOS);
+                    enforcedUntilNanos.put(group, nowNanos + 2 * GRACE_NANOS);
                 }
             } else if (isReplicaRead(call) && previous.containsKey(call)) {
-                stalledSince.put(call, previous.get(call)); // a try at a replica starts no new grace period
+                stalledSinceNanos.put(call, previous.get(call)); // a try at a replica starts no new grace period
             }
         }
-        enforcedUntil.values().removeIf(until -> now - until > 0);
+        enforcedUntilNanos.values().removeIf(untilNanos -> nowNanos - untilNanos > 0);
         int rejected = 0;
         for (Map.Entry<Group, List<Call>> entry : groups.entrySet()) {
-            if (enforcedUntil.containsKey(entry.getKey())) {
-                rejected += rejectExcess(entry.getKey(), entry.getValue(), now);
+            if (enforcedUntilNanos.containsKey(entry.getKey())) {
+                rejected += rejectExcess(entry.getKey(), entry.getValue(), nowNanos);
             }
         }
-        routes.environment.events().counters().rejected.add(rejected);
+        routes.environment.events().counters().callsRejected.add(rejected);
         return rejected > 0;
     }
 
-    private boolean isPastGrace(Call call, long now) {
-        return now - stalledSince.getOrDefault(call, now) >= GRACE_NANOS;
+    private boolean isPastGrace(Call call, long nowNanos) {
+        return nowNanos - stalledSinceNanos.getOrDefault(call, nowNanos) >= GRACE_NANOS;
     }
 
     /** Null unless the call waits for something that is unavailable. */
-    private @Nullable Group groupOf(Call call, long now) {
+    private @Nullable Group groupOf(Call call, long nowNanos) {
         CallDestination destination = call.destination();
-        if (destination == null && call.slot == -1 && routes.sharded()) {
+        if (destination == null && call.slot == -1 && routes.isCluster()) {
             return null; // queued behind another call, which counts
         }
         ShardRoute shard = destination instanceof ShardRoute route ? route : routes.owner(call.slot);
-        boolean noPrimary = shard != null && shard.primary.address() == null;
+        boolean noPrimary = shard != null && shard.primary.openAddress() == null;
         boolean unserved = shard == null || (call.redirects > 0 && !call.isConfirming());
-        if ((!noPrimary && !unserved) || isLeftToReplicas(call, shard, now)) {
+        if ((!noPrimary && !unserved) || mayBeServedByReplica(call, shard, nowNanos)) {
             return null;
         }
         boolean blocking = call.traits.blocks(call.request);
@@ -112,27 +113,27 @@ public final class WaitingThreadLimit implements Deadlines.Limiter {
         return call.policy.readsReplicas() && call.traits.isRead();
     }
 
-    private static boolean isLeftToReplicas(Call call, @Nullable ShardRoute shard, long now) {
+    private static boolean mayBeServedByReplica(Call call, @Nullable ShardRoute shard, long nowNanos) {
         if (!isReplicaRead(call)) {
             return false;
         }
-        if (call.redirectedByReplica && now - call.invokedAt < GRACE_NANOS) {
+        if (call.redirectedByReplica && nowNanos - call.invokedAtNanos < GRACE_NANOS) {
             return true; // an election ends within that time
         }
         NodeAddress node = call.sentTo;
         return node == null
-                ? now - call.invokedAt < (call.held ? REROUTE_NANOS : GRACE_NANOS)
+                ? nowNanos - call.invokedAtNanos < (call.held ? REROUTE_NANOS : GRACE_NANOS)
                 : shard == null || !node.equals(shard.primary.target());
     }
 
-    private int rejectExcess(Group group, List<Call> calls, long now) {
-        calls.sort(Comparator.comparingLong(call -> call.invokedAt - now));
+    private int rejectExcess(Group group, List<Call> calls, long nowNanos) {
+        calls.sort(Comparator.comparingLong(call -> call.invokedAtNanos - nowNanos));
         Set<Thread> admitted = new HashSet<>();
         int rejected = 0;
         for (Call call : calls) {
             if (admitted.size() < maxThreads) {
                 admitted.add(call.caller);
-            } else if (!admitted.contains(call.caller) && reject(call, group.shard, now)) {
+            } else if (!admitted.contains(call.caller) && reject(call, group.shard, nowNanos)) {
                 rejected++;
             }
         }
@@ -140,12 +141,12 @@ public final class WaitingThreadLimit implements Deadlines.Limiter {
     }
 
     /** Failing a write in flight leaves its outcome unknown, so only a primary that stays silent causes that. */
-    private boolean reject(Call call, @Nullable ShardRoute shard, long now) {
-        String trouble = shard == null ? "the cluster did not serve its slot" : shard.trouble();
-        if (shard != null && isPastGrace(call, now)) {
-            call.giveUp(reason, trouble);
+    private boolean reject(Call call, @Nullable ShardRoute shard, long nowNanos) {
+        String waitReason = shard == null ? "the cluster did not serve its slot" : shard.waitReason();
+        if (shard != null && isPastGrace(call, nowNanos)) {
+            call.abort(reason, waitReason);
             return true;
         }
-        return call.giveUpIfUnsent(reason, trouble);
+        return call.abortIfUnsent(reason, waitReason);
     }
 }

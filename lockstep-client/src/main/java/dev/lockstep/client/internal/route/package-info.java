@@ -1,5 +1,5 @@
 /**
- * Finds the shard and the lane of each call, and keeps the order of calls while a slot moves. Knows nothing of views. Begin at
+ * Finds the shard and the connection for each call, and keeps calls in order while a cluster slot moves. Independent of views. Start at
  * {@code ShardRoute}.
  */
 @NullMarked

@@ -2,11 +2,11 @@ package dev.lockstep.client.internal.runtime;
 
 import java.util.concurrent.TimeUnit;
 
-/** Pauses that double with each failure in a row, from the first pause up to the longest. */
-public record Backoff(long first, long longest, TimeUnit unit) {
+/** An exponential backoff: the delay doubles with each consecutive failure, up to a maximum. */
+public record Backoff(long initialDelay, long maxDelay, TimeUnit unit) {
 
     /** @param earlierFailures 0 after the first failure */
-    public long nanos(int earlierFailures) {
-        return unit.toNanos(Math.min(longest, first << Math.min(earlierFailures, 20)));
+    public long delayNanos(int earlierFailures) {
+        return unit.toNanos(Math.min(maxDelay, initialDelay << Math.min(earlierFailures, 20)));
     }
 }

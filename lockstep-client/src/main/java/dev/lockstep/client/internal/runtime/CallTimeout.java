@@ -52,7 +52,7 @@ public final class CallTimeout {
                     timing.expectedDuration().plusMillis(999).toSeconds(),
                     timing.setting(),
                     timing.detectionTimeout().toMillis(),
-                    Durations.text(configuredNanos));
+                    Durations.format(configuredNanos));
         }
     }
 }

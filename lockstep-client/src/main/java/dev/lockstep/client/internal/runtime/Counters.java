@@ -2,19 +2,19 @@ package dev.lockstep.client.internal.runtime;
 
 import java.util.concurrent.atomic.LongAdder;
 
-/** The counters of one client. Its public statistics document each of them. */
+/** The counters of one client. {@code LockstepStats} publishes them. */
 public final class Counters {
     public final LongAdder primaryReads = new LongAdder();
     public final LongAdder replicaReads = new LongAdder();
-    public final LongAdder fallbacks = new LongAdder();
-    public final LongAdder staleAnswers = new LongAdder();
-    public final LongAdder held = new LongAdder();
-    public final LongAdder rejected = new LongAdder();
-    public final LongAdder retried = new LongAdder();
-    public final LongAdder confirmed = new LongAdder();
-    public final LongAdder lost = new LongAdder();
-    public final LongAdder repaired = new LongAdder();
-    public final LongAdder forgotten = new LongAdder();
+    public final LongAdder fallbacksToPrimary = new LongAdder();
+    public final LongAdder staleRepliesDiscarded = new LongAdder();
+    public final LongAdder callsHeld = new LongAdder();
+    public final LongAdder callsRejected = new LongAdder();
+    public final LongAdder callsRetried = new LongAdder();
+    public final LongAdder writesConfirmed = new LongAdder();
+    public final LongAdder writesLost = new LongAdder();
+    public final LongAdder keysRepaired = new LongAdder();
+    public final LongAdder writesEvictedFromJournal = new LongAdder();
     public final LongAdder failovers = new LongAdder();
     public final LongAdder rollbacks = new LongAdder();
 }

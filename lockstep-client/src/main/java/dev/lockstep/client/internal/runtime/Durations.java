@@ -2,12 +2,12 @@ package dev.lockstep.client.internal.runtime;
 
 import java.util.concurrent.TimeUnit;
 
-/** Durations as messages show them. */
+/** Formats durations for messages. */
 public final class Durations {
 
     private Durations() {}
 
-    public static String text(long nanos) {
+    public static String format(long nanos) {
         long millis = TimeUnit.NANOSECONDS.toMillis(nanos);
         return millis % 1000 == 0 && millis > 0 ? millis / 1000 + " s" : millis + " ms";
     }

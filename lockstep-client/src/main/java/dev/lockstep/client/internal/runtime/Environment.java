@@ -7,22 +7,22 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * Everything outside the client: the time, the servers, and the application's listeners. The client reaches the outside in no other way,
- * except for Pub/Sub.
+ * The client's external dependencies: clock, servers and listeners. All I/O except Pub/Sub goes through them, so that tests can simulate
+ * it.
  *
- * @param network opens an authenticated connection to a data node
+ * @param connector opens an authenticated connection to a data node
  */
 public record Environment(
         Deployment deployment,
         ClientResources resources,
         Scheduler scheduler,
-        Function<NodeAddress, CompletionStage<? extends Connection>> network,
+        Function<NodeAddress, CompletionStage<? extends Connection>> connector,
         TopologySource topology,
         Events events) {
 
     /** A colon and the reason why no primary was ever found, to end a message with. Empty once a primary was found. */
-    public String problem() {
-        String known = topology.problem();
-        return known.isEmpty() ? "" : ": " + known;
+    public String discoveryErrorSuffix() {
+        String error = topology.discoveryError();
+        return error.isEmpty() ? "" : ": " + error;
     }
 }

@@ -6,25 +6,28 @@ import dev.lockstep.client.ReplicaEvent;
 import dev.lockstep.client.UnsafeSetting;
 import java.util.function.Supplier;
 
-/** Takes the events that the client reports to the application and to the log. Never throws. */
+/** Receives the events that the client reports to the application and to the log. Never throws. */
 public interface Events {
 
     Counters counters();
 
-    /** Another process answers at the primary's address. Its losses follow, and then {@link #failedOver}. */
-    void restartDetected(String shard);
+    /** Another process answers at the primary's address. Any {@link #onWritesLost} follows, and then {@link #onFailover}. */
+    void onRestartDetected(String shard);
 
-    void failedOver(Failover failover);
+    void onFailover(Failover failover);
 
-    void replicaChanged(ReplicaEvent replica, boolean up);
+    void onReplicaChanged(ReplicaEvent replica, boolean up);
 
-    void unsafe(UnsafeSetting setting);
+    void onUnsafeSetting(UnsafeSetting setting);
 
-    void writesLost(LostWrites lost);
+    void onWritesLost(LostWrites lost);
 
-    /** Whether the application has a listener for lost writes. */
-    boolean hearsOfLosses();
+    boolean hasLostWritesListener();
 
-    /** @param why says why no replica has confirmed the writes */
-    void writesForgotten(String shard, long writes, Supplier<String> why);
+    /**
+     * The full journal of unreplicated writes has evicted entries.
+     *
+     * @param reason why no replica has confirmed the writes
+     */
+    void onJournalOverflow(String shard, long writes, Supplier<String> reason);
 }

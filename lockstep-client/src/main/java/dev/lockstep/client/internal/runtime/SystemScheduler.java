@@ -1,6 +1,6 @@
 package dev.lockstep.client.internal.runtime;
 
-import dev.lockstep.topology.internal.Patience;
+import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
@@ -17,18 +17,18 @@ public final class SystemScheduler implements Scheduler, AutoCloseable {
         thread.setDaemon(true);
         return thread;
     });
-    private final ExecutorService queues =
+    private final ExecutorService callQueueExecutor =
             Executors.newSingleThreadExecutor(new DefaultThreadFactory("lockstep-call-queues", true));
 
     @Override
-    public long now() {
+    public long nowNanos() {
         return System.nanoTime();
     }
 
     @Override
-    public void later(long nanos, Runnable action) {
+    public void schedule(long delayNanos, Runnable action) {
         try {
-            timer.schedule(action, nanos, TimeUnit.NANOSECONDS);
+            timer.schedule(action, delayNanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException closed) {
             // Closing the client ends all calls.
         }
@@ -37,16 +37,16 @@ public final class SystemScheduler implements Scheduler, AutoCloseable {
     @Override
     public void execute(Runnable action) {
         try {
-            queues.execute(action);
+            callQueueExecutor.execute(action);
         } catch (RejectedExecutionException closed) {
             // Closing the client ends all calls.
         }
     }
 
     @Override
-    public void await(CompletableFuture<?> future, long nanos) {
+    public void await(CompletableFuture<?> future, long timeoutNanos) {
         try {
-            Patience.isDoneWithin(future, nanos);
+            StallAwareTimeout.isDoneWithin(future, timeoutNanos);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -55,6 +55,6 @@ public final class SystemScheduler implements Scheduler, AutoCloseable {
     @Override
     public void close() {
         timer.shutdownNow();
-        queues.shutdown();
+        callQueueExecutor.shutdown();
     }
 }

@@ -10,31 +10,41 @@ import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.KeySlot;
 import org.jspecify.annotations.Nullable;
 
-/** What the client needs of a {@link TopologyWatcher}, which documents the methods. The simulation has its own source. */
+/**
+ * The client's interface to the {@link TopologyWatcher}, which discovers and probes the servers. The simulation tests have their own
+ * implementation.
+ */
 public interface TopologySource {
 
     /** How many slots the shards share; 0 without a Redis Cluster, and until a single server has turned out to be one. */
-    int slots();
+    int slotCount();
 
+    /** The last published topology. */
     Topology current();
 
-    default Topology seen() {
+    /** The latest probe results, which may not be verified or published yet. */
+    default Topology latestObserved() {
         return current();
     }
 
+    /** The known replication IDs and their ancestry. */
     HistoryGraph histories();
 
-    String problem();
+    /** Why no primary was ever found; empty once one was found. */
+    String discoveryError();
 
-    NodeAddress known(NodeAddress named);
+    /** The address under which the topology lists this node. */
+    NodeAddress canonicalAddress(NodeAddress address);
 
-    void suspect(NodeAddress node, String why);
+    void requestProbe(NodeAddress node, String reason);
 
-    void learn(NodeAddress node, ReplicationInfo seen);
+    /** Passes on an INFO reply that one of the client's connections has received. */
+    void reportInfo(NodeAddress node, ReplicationInfo info);
 
-    void landed(NodeAddress address, boolean expected, @Nullable ReplicationInfo seen);
+    /** Reports whether a new connection has reached the expected server. */
+    void reportConnection(NodeAddress address, boolean expected, @Nullable ReplicationInfo info);
 
-    default boolean isWeighingRival() {
+    default boolean isEvaluatingCompetingPrimary() {
         return false;
     }
 
@@ -42,33 +52,36 @@ public interface TopologySource {
         return null;
     }
 
+    /** The primary, if neither sentinels nor replicas confirm it any more; null otherwise. */
     default @Nullable NodeAddress isolatedPrimary() {
         return null;
     }
 
-    long dialPause();
+    /** The delay between connection attempts that keeps this client within its share of a server's load. */
+    long reconnectDelayNanos();
 
-    long questionPause();
+    /** The same for polls of replication offsets. */
+    long pollDelayNanos();
 
-    /** See {@link Deployment#isGreeted()}. */
-    boolean isGreeted();
+    /** False for a proxy that closes the connection at a command that it does not know. */
+    boolean supportsHandshake();
 
     void awaitPrimary();
 
     /** The source of a real deployment. */
-    record Watched(TopologyWatcher watcher) implements TopologySource {
+    record WatcherAdapter(TopologyWatcher watcher) implements TopologySource {
         @Override
-        public int slots() {
+        public int slotCount() {
             return watcher.deployment().mode() == Deployment.Mode.CLUSTER ? KeySlot.COUNT : 0;
         }
 
         @Override
-        public void landed(NodeAddress address, boolean expected, @Nullable ReplicationInfo seen) {
-            watcher.landed(address, expected, seen);
+        public void reportConnection(NodeAddress address, boolean expected, @Nullable ReplicationInfo info) {
+            watcher.landed(address, expected, info);
         }
 
         @Override
-        public boolean isWeighingRival() {
+        public boolean isEvaluatingCompetingPrimary() {
             return watcher.isWeighingRival();
         }
 
@@ -83,17 +96,17 @@ public interface TopologySource {
         }
 
         @Override
-        public long dialPause() {
+        public long reconnectDelayNanos() {
             return watcher.dialPause();
         }
 
         @Override
-        public long questionPause() {
+        public long pollDelayNanos() {
             return watcher.questionPause();
         }
 
         @Override
-        public boolean isGreeted() {
+        public boolean supportsHandshake() {
             return watcher.deployment().isGreeted();
         }
 
@@ -103,7 +116,7 @@ public interface TopologySource {
         }
 
         @Override
-        public Topology seen() {
+        public Topology latestObserved() {
             return watcher.seen();
         }
 
@@ -113,23 +126,23 @@ public interface TopologySource {
         }
 
         @Override
-        public String problem() {
+        public String discoveryError() {
             return watcher.problem();
         }
 
         @Override
-        public NodeAddress known(NodeAddress named) {
-            return watcher.known(named);
+        public NodeAddress canonicalAddress(NodeAddress address) {
+            return watcher.known(address);
         }
 
         @Override
-        public void suspect(NodeAddress node, String why) {
-            watcher.suspect(node, why);
+        public void requestProbe(NodeAddress node, String reason) {
+            watcher.suspect(node, reason);
         }
 
         @Override
-        public void learn(NodeAddress node, ReplicationInfo seen) {
-            watcher.learn(node, seen);
+        public void reportInfo(NodeAddress node, ReplicationInfo info) {
+            watcher.learn(node, info);
         }
 
         @Override

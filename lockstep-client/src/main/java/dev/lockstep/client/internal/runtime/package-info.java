@@ -1,6 +1,6 @@
 /**
- * The outside world as the client sees it: the clock, the sockets, the topology and the listeners. The simulation replaces all of
- * these. Begin at {@code Environment}.
+ * The client's external dependencies: clock, sockets, topology and listeners. The simulation tests replace all of them. Start at
+ * {@code Environment}.
  */
 @NullMarked
 package dev.lockstep.client.internal.runtime;

@@ -45,7 +45,8 @@ class CommandTraitsTest {
     })
     void onlyWhatGivesTheSameStateAndTheSameReplyIsRepeated(String line, boolean repeatable) {
         RedisCommand<?, ?, ?> command = command(line);
-        assertThat(CommandTraits.of(command).isRepeatable(Request.of(command))).isEqualTo(repeatable);
+        assertThat(CommandTraits.of(command).isRepeatable(EncodedRequest.of(command)))
+                .isEqualTo(repeatable);
     }
 
     @ParameterizedTest
@@ -60,7 +61,7 @@ class CommandTraitsTest {
     })
     void whatWaitsInTheServerIsRecognised(String line, boolean blocks) {
         RedisCommand<?, ?, ?> command = command(line);
-        assertThat(CommandTraits.of(command).blocks(Request.of(command))).isEqualTo(blocks);
+        assertThat(CommandTraits.of(command).blocks(EncodedRequest.of(command))).isEqualTo(blocks);
     }
 
     @ParameterizedTest

@@ -49,17 +49,20 @@ class KeySpecTest {
         List<Integer> expected = places.isEmpty()
                 ? List.of()
                 : Arrays.stream(places.split(" ", -1)).map(Integer::valueOf).toList();
-        assertThat(KeySpec.of(CommandType.valueOf(command)).places(arguments(text)))
+        assertThat(KeySpec.of(CommandType.valueOf(command)).keyPositions(arguments(text)))
                 .isEqualTo(expected);
     }
 
     @Test
     void whatIsMalformedNamesOnlyKeysThatAreThere() {
-        assertThat(KeySpec.of(CommandType.EVAL).places(arguments("script 5 a"))).containsExactly(2);
-        assertThat(KeySpec.of(CommandType.EVAL).places(arguments("script many a")))
+        assertThat(KeySpec.of(CommandType.EVAL).keyPositions(arguments("script 5 a")))
+                .containsExactly(2);
+        assertThat(KeySpec.of(CommandType.EVAL).keyPositions(arguments("script many a")))
                 .isEmpty();
-        assertThat(KeySpec.of(CommandType.EVAL).places(arguments("script"))).isEmpty();
-        assertThat(KeySpec.of(CommandType.XREAD).places(arguments("COUNT 5"))).isEmpty();
-        assertThat(KeySpec.of(CommandType.BLPOP).places(List.of())).isEmpty();
+        assertThat(KeySpec.of(CommandType.EVAL).keyPositions(arguments("script")))
+                .isEmpty();
+        assertThat(KeySpec.of(CommandType.XREAD).keyPositions(arguments("COUNT 5")))
+                .isEmpty();
+        assertThat(KeySpec.of(CommandType.BLPOP).keyPositions(List.of())).isEmpty();
     }
 }

@@ -11,7 +11,7 @@ class RedirectTest {
     private static final NodeAddress FROM = new NodeAddress("10.0.0.1", 7000);
 
     private static Redirect read(String error) {
-        return Redirect.read(error, FROM, UnaryOperator.identity());
+        return Redirect.parse(error, FROM, UnaryOperator.identity());
     }
 
     @Test
@@ -25,12 +25,13 @@ class RedirectTest {
 
     @Test
     void aReplicaIsKnownByWhatItAnswersAlsoToAScript() {
-        assertThat(Redirect.isOfNoPrimary("READONLY You can't write against a read only replica."))
+        assertThat(Redirect.isNotPrimaryError("READONLY You can't write against a read only replica."))
                 .isTrue();
-        assertThat(Redirect.isOfNoPrimary("ERR Error running script (call to f_f90e): @user_script:1: @user_script: 1:"
-                        + " -READONLY You can't write against a read only replica."))
+        assertThat(Redirect.isNotPrimaryError(
+                        "ERR Error running script (call to f_f90e): @user_script:1: @user_script: 1:"
+                                + " -READONLY You can't write against a read only replica."))
                 .isTrue();
-        assertThat(Redirect.isOfNoPrimary("ERR Error running script (call to f_f90e): @user_script:1: no READONLY"))
+        assertThat(Redirect.isNotPrimaryError("ERR Error running script (call to f_f90e): @user_script:1: no READONLY"))
                 .isFalse();
     }
 
@@ -54,15 +55,15 @@ class RedirectTest {
     void aNodeIsMeantByAnyOfItsNames() {
         NodeAddress known = new NodeAddress("10.0.0.2", 6381);
         assertThat(read("MOVED 3999 redis-2.example:6381")
-                        .towards(named -> known)
+                        .mapNode(named -> known)
                         .node())
                 .isEqualTo(known);
-        assertThat(read("MOVED 3999 ?:6381").towards(named -> known).node()).isNull();
+        assertThat(read("MOVED 3999 ?:6381").mapNode(named -> known).node()).isNull();
     }
 
     @Test
     void addressesAreTranslated() {
-        Redirect read = Redirect.read(
+        Redirect read = Redirect.parse(
                 "MOVED 3999 10.0.0.2:6381", FROM, address -> new NodeAddress("outside", address.port() + 1));
         assertThat(read.node()).isEqualTo(new NodeAddress("outside", 6382));
     }

@@ -7,16 +7,16 @@ import dev.lockstep.client.OnRollback;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RepairPolicy;
 import dev.lockstep.client.internal.call.Call;
-import dev.lockstep.client.internal.call.Confirmation;
+import dev.lockstep.client.internal.call.CallPolicy;
+import dev.lockstep.client.internal.call.DurabilityRequirement;
 import dev.lockstep.client.internal.call.Freshness;
-import dev.lockstep.client.internal.call.Policy;
 import dev.lockstep.client.internal.command.CommandTraits;
-import dev.lockstep.client.internal.command.Request;
-import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.history.Lineage;
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.history.PositionMark;
+import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.history.ShardHistory;
-import dev.lockstep.client.internal.replica.Replicas;
+import dev.lockstep.client.internal.replica.ReplicaRouter;
 import dev.lockstep.client.internal.runtime.Counters;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.HistoryGraph.Fate;
@@ -88,14 +88,14 @@ class GroupCommitSequenceTest {
             int demand,
             String history,
             long offset,
-            Mark mark) {}
+            PositionMark mark) {}
 
     private static final class World {
         private final SplittableRandom random;
         private final boolean credulous;
         private final HistoryGraph graph = new HistoryGraph();
         private final ShardHistory shard = new ShardHistory("shard", graph);
-        private final Floors floors = Floors.shared((name, seen, valid) -> {});
+        private final SessionFloors floors = SessionFloors.shared((name, seen, valid) -> {});
         private final GroupCommit commit = new GroupCommit(shard, this::copies, new Counters());
         private final List<Replica> replicas = new ArrayList<>();
         private final List<Written> open = new ArrayList<>();
@@ -103,7 +103,7 @@ class GroupCommitSequenceTest {
         private String history = "h0";
         private long offset;
         private long epoch = 1;
-        private Mark mark = new Mark(epoch, 0);
+        private PositionMark mark = new PositionMark(epoch, 0);
         private Lineage lineage = follow();
         private @Nullable String problem;
 
@@ -141,40 +141,40 @@ class GroupCommitSequenceTest {
                 one.alive = !one.alive;
                 one.told = one.alive ? one.told : null;
                 one.asked = false;
-                commit.heard();
+                commit.confirmWrites();
             } else if (dice < 91) {
                 one.counts = !one.counts;
-                commit.heard();
+                commit.confirmWrites();
             } else if (dice < 95) {
                 expire();
             } else if (dice < 97) {
                 failover(one);
             } else {
-                commit.sweep();
+                commit.removeCompleted();
             }
         }
 
         private void write() {
             offset += random.nextLong(1, 30);
-            int demand = random.nextInt(3) == 0 ? 1 + random.nextInt(2) : Confirmation.ALL;
+            int demand = random.nextInt(3) == 0 ? 1 + random.nextInt(2) : DurabilityRequirement.ALL;
 
             var command = new AsyncCommand<>(new Command<>(
                     CommandType.SET,
                     new StatusOutput<>(StringCodec.UTF8),
                     new CommandArgs<>(StringCodec.UTF8).addKey("k").addValue("v")));
-            Policy policy = new Policy(
+            CallPolicy policy = new CallPolicy(
                     Freshness.PRIMARY,
                     false,
                     () -> 1_000_000_000,
-                    new Confirmation(demand, null),
+                    new DurabilityRequirement(demand, null),
                     RepairPolicy.REPORT,
                     OnRollback.REPORT,
                     floors);
-            Call call = new Call(command, Request.of(command), CommandTraits.of(command), -1, policy, 0);
-            call.send(replicas.get(0).address);
+            Call call = new Call(command, EncodedRequest.of(command), CommandTraits.of(command), -1, policy, 0);
+            call.markSent(replicas.get(0).address);
             Written written = new Written(call, command, demand, history, offset, mark);
             open.add(written);
-            commit.await(call, mark, () -> confirmed(written), 0);
+            commit.awaitConfirmation(call, mark, () -> confirmed(written), 0);
         }
 
         private void confirmed(Written written) {
@@ -186,7 +186,8 @@ class GroupCommitSequenceTest {
                     replicas.stream().filter(replica -> replica.counts).toList();
             long holders =
                     counting.stream().filter(replica -> holds(replica, written)).count();
-            long needed = written.demand() == Confirmation.ALL ? Math.max(1, counting.size()) : written.demand();
+            long needed =
+                    written.demand() == DurabilityRequirement.ALL ? Math.max(1, counting.size()) : written.demand();
             if (holders < needed) {
                 problem = written.history() + "@" + written.offset() + " was confirmed, and " + holders + " of "
                         + needed + " hold it";
@@ -200,9 +201,9 @@ class GroupCommitSequenceTest {
 
         /** The INFO that rode along is answered. */
         private void tellOffset() {
-            Mark told = mark;
+            PositionMark told = mark;
             mark = told.next();
-            told.settle(new Position(history, offset));
+            told.resolve(new Position(history, offset));
         }
 
         /** Gets on, or begins to follow the present primary with what it has in common with it. */
@@ -221,13 +222,13 @@ class GroupCommitSequenceTest {
             if (replica.alive && replica.asked) {
                 replica.asked = false;
                 replica.told = new Position(replica.history, replica.applied);
-                commit.heard();
+                commit.confirmWrites();
             }
         }
 
         private void expire() {
             if (!open.isEmpty()) {
-                open.get(random.nextInt(open.size())).call().giveUp("within its time", "");
+                open.get(random.nextInt(open.size())).call().abort("within its time", "");
             }
         }
 
@@ -240,19 +241,19 @@ class GroupCommitSequenceTest {
             }
             String before = history;
             long had = offset;
-            mark.settle(random.nextBoolean() ? null : new Position(before, had));
+            mark.resolve(random.nextBoolean() ? null : new Position(before, had));
             history = "h" + ++histories;
             cut = promoted.applied;
             offset = cut;
             graph.continues(history, before, cut);
-            mark = new Mark(++epoch, 0);
+            mark = new PositionMark(++epoch, 0);
             promoted.history = before;
             promoted.applied = had;
             promoted.alive = false;
             promoted.asked = false;
             promoted.told = null;
             lineage = follow();
-            commit.rebased();
+            commit.onLineageChanged();
             check();
         }
 
@@ -297,7 +298,7 @@ class GroupCommitSequenceTest {
                 replica.counts = true;
                 replicate(replica, Long.MAX_VALUE / 4);
             }
-            commit.heard();
+            commit.confirmWrites();
             for (int i = 0; i < 3; i++) {
                 replicas.forEach(this::answer);
             }
@@ -310,20 +311,20 @@ class GroupCommitSequenceTest {
         }
 
         private Lineage follow() {
-            shard.follow(null, ReplicationInfo.parse("role:master\nmaster_replid:" + history), changed -> {});
+            shard.onPrimaryInfo(null, ReplicationInfo.parse("role:master\nmaster_replid:" + history), changed -> {});
             return shard.lineage();
         }
 
-        private List<Replicas.Copy> copies() {
+        private List<ReplicaRouter.ReplicaStatus> copies() {
             return replicas.stream()
-                    .map(replica -> new Replicas.Copy(
+                    .map(replica -> new ReplicaRouter.ReplicaStatus(
                             replica.address, replica.counts, known(replica), "", () -> replica.asked = true, false))
                     .toList();
         }
 
         private long known(Replica replica) {
             Position told = replica.told;
-            return told == null || !(credulous || lineage.survives(told)) ? -1 : told.offset();
+            return told == null || !(credulous || lineage.contains(told)) ? -1 : told.offset();
         }
     }
 }

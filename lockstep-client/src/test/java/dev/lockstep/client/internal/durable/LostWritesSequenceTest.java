@@ -3,10 +3,10 @@ package dev.lockstep.client.internal.durable;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.client.LostWrites;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.command.KeySpec;
-import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Lineage;
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.Position;
 import io.lettuce.core.protocol.CommandType;
@@ -109,8 +109,9 @@ class LostWritesSequenceTest {
         private final WriteJournal journal = new WriteJournal(Long.MAX_VALUE);
         private final List<Node> nodes = new ArrayList<>();
         private final Set<Integer> acknowledged = new HashSet<>();
-        private final Map<Integer, Mark> batches = new HashMap<>();
-        private final Map<Mark, Integer> lastOfBatch = new HashMap<>(); // the last write that its position covers
+        private final Map<Integer, PositionMark> batches = new HashMap<>();
+        private final Map<PositionMark, Integer> lastOfBatch =
+                new HashMap<>(); // the last write that its position covers
         private final Set<Integer> excused = new HashSet<>(); // told without their name
         final Set<Integer> told = new HashSet<>();
         private int writes;
@@ -123,7 +124,7 @@ class LostWritesSequenceTest {
         private String followedHistory;
         private boolean connected = true;
         private long epoch = 1;
-        private Mark mark = new Mark(epoch, 0);
+        private PositionMark mark = new PositionMark(epoch, 0);
         private Lineage lineage;
         private @Nullable String problem;
 
@@ -188,7 +189,7 @@ class LostWritesSequenceTest {
                 acknowledged.add(writes);
                 batches.put(writes, mark);
                 ByteBuffer key = ByteBuffer.wrap(String.valueOf(writes).getBytes(StandardCharsets.UTF_8));
-                journal.add(mark, Request.of(CommandType.SET, List.of(key, key)), KeySpec.FIRST, false);
+                journal.add(mark, EncodedRequest.of(CommandType.SET, List.of(key, key)), KeySpec.FIRST, false);
             }
         }
 
@@ -198,15 +199,15 @@ class LostWritesSequenceTest {
 
         private void positionIsTold() {
             if (isConnected() && followed.follows == followed) {
-                Mark now = mark;
+                PositionMark now = mark;
                 mark = now.next();
                 settle(now);
             }
         }
 
-        private void settle(Mark now) {
+        private void settle(PositionMark now) {
             lastOfBatch.put(now, followed.log.isEmpty() ? 0 : followed.log.get(followed.log.size() - 1));
-            now.settle(new Position(followed.history, followed.offset));
+            now.resolve(new Position(followed.history, followed.offset));
         }
 
         /** Gets on with what the one it follows has, or takes all of it if they have parted. */
@@ -233,11 +234,11 @@ class LostWritesSequenceTest {
                     Position heard = copy.heard;
                     boolean believed = heard != null
                             && (named == followed || bug == Bug.BELIEVES_ANOTHER_PRIMARYS_COPIES)
-                            && (lineage.survives(heard) || bug == Bug.BELIEVES_ANOTHER_HISTORY);
+                            && (lineage.contains(heard) || bug == Bug.BELIEVES_ANOTHER_HISTORY);
                     least = Math.min(least, believed ? heard.offset() : -1);
                 }
             }
-            journal.confirmed(least, lineage);
+            journal.removeConfirmed(least, lineage);
         }
 
         private void failover(Node promoted) {
@@ -283,15 +284,15 @@ class LostWritesSequenceTest {
             if (saidLastWord) {
                 settle(mark);
             } else {
-                mark.settle(null);
+                mark.resolve(null);
             }
-            mark = new Mark(++epoch, 0);
+            mark = new PositionMark(++epoch, 0);
             followed = named;
             followedHistory = named.history;
             connected = true;
             learnOfParent(named);
             lineage = new Lineage(new Position(named.history, 0), graph);
-            LostWrites lost = journal.rebased("s", lineage);
+            LostWrites lost = journal.removeLost("s", lineage);
             Set<Integer> there = new HashSet<>(named.log);
             if (lost != null) {
                 lost.writes().forEach(write -> tell(write, there));

@@ -3,10 +3,10 @@ package dev.lockstep.client.internal.durable;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.client.LostWrites;
+import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.command.KeySpec;
-import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Lineage;
-import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.Position;
 import io.lettuce.core.protocol.CommandType;
@@ -26,20 +26,20 @@ class WriteJournalTest {
     private final WriteJournal journal = new WriteJournal(10_000);
     private long moment;
 
-    private static Request write(CommandType type, String... arguments) {
+    private static EncodedRequest write(CommandType type, String... arguments) {
         List<ByteBuffer> encoded = Stream.of(arguments)
                 .map(text -> ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)))
                 .toList();
-        return Request.of(type, encoded);
+        return EncodedRequest.of(type, encoded);
     }
 
-    private Mark at(String history, long offset) {
-        Mark mark = new Mark(1, ++moment);
-        mark.settle(new Position(history, offset));
+    private PositionMark at(String history, long offset) {
+        PositionMark mark = new PositionMark(1, ++moment);
+        mark.resolve(new Position(history, offset));
         return mark;
     }
 
-    private void set(Mark mark, String key) {
+    private void set(PositionMark mark, String key) {
         journal.add(mark, write(CommandType.SET, key, "value"), KeySpec.FIRST, false);
     }
 
@@ -55,63 +55,63 @@ class WriteJournalTest {
     @Test
     void whatLiesBeyondTheCutIsLostAndTheRestIsRemembered() {
         set(at(OLD, 100), "a");
-        Mark shared = at(OLD, 200);
+        PositionMark shared = at(OLD, 200);
         set(shared, "b");
         set(shared, "c");
         Lineage lineage = promotedAt(150);
 
-        LostWrites lost = journal.rebased("s", lineage);
+        LostWrites lost = journal.removeLost("s", lineage);
 
         assertThat(keys(lost)).containsExactly("b", "c");
         assertThat(lost.writes()).allMatch(LostWrites.Write::certain);
         assertThat(lost.forgotten()).isZero();
         assertThat(lost.history()).isEqualTo(NEW);
         assertThat(journal.isEmpty()).isFalse();
-        assertThat(journal.rebased("s", lineage)).as("told twice").isNull();
-        assertThat(journal.confirmed(100, lineage)).isFalse();
+        assertThat(journal.removeLost("s", lineage)).as("told twice").isNull();
+        assertThat(journal.removeConfirmed(100, lineage)).isFalse();
         assertThat(journal.isEmpty()).isTrue();
         assertThat(journal.bytes()).isZero();
     }
 
     @Test
     void aCutWithinABatchLosesAllOfIt() {
-        Mark batch = at(OLD, 200);
+        PositionMark batch = at(OLD, 200);
         set(batch, "perhaps alive");
-        assertThat(keys(journal.rebased("s", promotedAt(199)))).containsExactly("perhaps alive");
+        assertThat(keys(journal.removeLost("s", promotedAt(199)))).containsExactly("perhaps alive");
     }
 
     @Test
     void whatCannotBeDecidedIsLostButNotForCertain() {
-        Mark never = new Mark(1, ++moment);
-        never.settle(null);
+        PositionMark never = new PositionMark(1, ++moment);
+        never.resolve(null);
         set(never, "untold");
         set(at("another history", 1), "elsewhere");
         set(at(OLD, 100), "alive");
-        LostWrites lost = journal.rebased("s", promotedAt(150));
+        LostWrites lost = journal.removeLost("s", promotedAt(150));
         assertThat(keys(lost)).containsExactly("untold", "elsewhere");
         assertThat(lost.writes()).noneMatch(LostWrites.Write::certain);
     }
 
     @Test
     void whatIsNotToldYetWaits() {
-        Mark open = new Mark(2, 1);
+        PositionMark open = new PositionMark(2, 1);
         set(open, "new");
         Lineage lineage = promotedAt(150);
-        assertThat(journal.rebased("s", lineage)).isNull();
-        assertThat(journal.confirmed(Long.MAX_VALUE, lineage))
+        assertThat(journal.removeLost("s", lineage)).isNull();
+        assertThat(journal.removeConfirmed(Long.MAX_VALUE, lineage))
                 .as("still remembered")
                 .isTrue();
-        open.settle(new Position(NEW, 300));
-        assertThat(journal.confirmed(299, lineage)).isTrue();
-        assertThat(journal.confirmed(300, lineage)).isFalse();
+        open.resolve(new Position(NEW, 300));
+        assertThat(journal.removeConfirmed(299, lineage)).isTrue();
+        assertThat(journal.removeConfirmed(300, lineage)).isFalse();
     }
 
     @Test
     void everyKeyOfACommandIsToldAndACommandWithoutKeysToo() {
-        Mark mark = at(OLD, 200);
+        PositionMark mark = at(OLD, 200);
         journal.add(mark, write(CommandType.MSET, "a", "1", "b", "2"), KeySpec.EVERY_OTHER, true);
         journal.add(mark, write(CommandType.FLUSHALL), KeySpec.NONE, true);
-        LostWrites lost = journal.rebased("s", promotedAt(150));
+        LostWrites lost = journal.removeLost("s", promotedAt(150));
         assertThat(keys(lost)).containsExactly("a", "b", "");
         assertThat(lost.writes()).extracting(LostWrites.Write::repaired).containsExactly(true, true, false);
     }
@@ -127,13 +127,13 @@ class WriteJournalTest {
         }
         assertThat(forgotten).isPositive();
         Lineage lineage = promotedAt(writes * 100L - 100);
-        LostWrites last = journal.rebased("s", lineage);
+        LostWrites last = journal.removeLost("s", lineage);
         assertThat(keys(last)).containsExactly("key-" + writes);
         assertThat(last.forgotten()).as("older than what survived").isZero();
 
         Lineage earlier = new Lineage(new Position("third", 0), graph);
         graph.continues("third", NEW, 50);
-        LostWrites all = journal.rebased("s", earlier);
+        LostWrites all = journal.removeLost("s", earlier);
         assertThat(all.writes().size() + all.forgotten()).isEqualTo(writes - 1L);
         assertThat(all.forgotten()).isEqualTo(forgotten);
     }
@@ -141,25 +141,25 @@ class WriteJournalTest {
     @Test
     void whatEveryReplicaHeldIsToldWithoutItsNameIfAServerComesBackWithLess() {
         set(at(OLD, 100), "a");
-        assertThat(journal.confirmed(100, new Lineage(new Position(OLD, 0), graph)))
+        assertThat(journal.removeConfirmed(100, new Lineage(new Position(OLD, 0), graph)))
                 .isFalse();
-        assertThat(journal.rebased("s", promotedAt(100)))
+        assertThat(journal.removeLost("s", promotedAt(100)))
                 .as("all of it is there")
                 .isNull();
 
         graph.continues("old snapshot", NEW, 99);
-        LostWrites less = journal.rebased("s", new Lineage(new Position("old snapshot", 0), graph));
+        LostWrites less = journal.removeLost("s", new Lineage(new Position("old snapshot", 0), graph));
         assertThat(less.confirmedToo()).isTrue();
         assertThat(less.writes()).isEmpty();
         assertThat(less.toString()).startsWith("Lockstep cannot confirm that shard s still has its earlier writes");
-        assertThat(journal.rebased("s", new Lineage(new Position("old snapshot", 0), graph)))
+        assertThat(journal.removeLost("s", new Lineage(new Position("old snapshot", 0), graph)))
                 .as("told twice")
                 .isNull();
 
         set(at("old snapshot", 120), "b");
-        assertThat(journal.confirmed(120, new Lineage(new Position("old snapshot", 0), graph)))
+        assertThat(journal.removeConfirmed(120, new Lineage(new Position("old snapshot", 0), graph)))
                 .isFalse();
-        assertThat(journal.rebased("s", new Lineage(new Position("empty", 0), graph))
+        assertThat(journal.removeLost("s", new Lineage(new Position("empty", 0), graph))
                         .confirmedToo())
                 .isTrue();
     }

@@ -25,6 +25,6 @@ class LossOutcomeTest {
             """)
     void everyCase(LossOutcome.Kind kind, boolean written, boolean ended, LossOutcome outcome, boolean fences) {
         assertThat(LossOutcome.of(kind, written, ended)).isEqualTo(outcome);
-        assertThat(outcome.fences()).isEqualTo(fences);
+        assertThat(outcome.needsFence()).isEqualTo(fences);
     }
 }

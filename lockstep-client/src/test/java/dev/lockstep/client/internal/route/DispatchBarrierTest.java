@@ -11,19 +11,19 @@ class DispatchBarrierTest {
     @Test
     void waitsForThoseWhoAreInside() {
         int stripe = dispatches.enter();
-        DispatchBarrier.Wait wait = dispatches.begin();
-        assertThat(wait.isOver()).isFalse();
+        DispatchBarrier.Wait wait = dispatches.startWait();
+        assertThat(wait.isDone()).isFalse();
         dispatches.leave(stripe);
-        assertThat(wait.isOver()).isTrue();
+        assertThat(wait.isDone()).isTrue();
     }
 
     @Test
     void isOverForGoodOnceNobodyWasInside() {
-        DispatchBarrier.Wait wait = dispatches.begin();
-        assertThat(wait.isOver()).isTrue();
+        DispatchBarrier.Wait wait = dispatches.startWait();
+        assertThat(wait.isDone()).isTrue();
         int stripe = dispatches.enter();
-        assertThat(wait.isOver()).isTrue();
-        assertThat(dispatches.begin().isOver()).isFalse();
+        assertThat(wait.isDone()).isTrue();
+        assertThat(dispatches.startWait().isDone()).isFalse();
         dispatches.leave(stripe);
     }
 }

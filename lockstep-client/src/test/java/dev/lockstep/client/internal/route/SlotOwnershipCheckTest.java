@@ -15,21 +15,21 @@ class SlotOwnershipCheckTest {
 
     @Test
     void ownedAndImportedSlotsAreDoubtful() {
-        assertThat(SlotOwnershipCheck.doubtfulSlots(NODES, 1, 2)).hasToString("{1, 3}");
+        assertThat(SlotOwnershipCheck.possiblyMigratedSlots(NODES, 1, 2)).hasToString("{1, 3}");
     }
 
     @Test
     void aNewEpochMayMeanThatASlotHasLeftAndReturned() {
-        assertThat(SlotOwnershipCheck.doubtfulSlots(NODES.replace("0 0 1", "0 0 3"), 1, 2))
+        assertThat(SlotOwnershipCheck.possiblyMigratedSlots(NODES.replace("0 0 1", "0 0 3"), 1, 2))
                 .hasToString("{0, 1, 2, 3}");
     }
 
     @Test
     void anUnknownPrimaryADemotedOneOrARefusalRulesOutNothing() {
-        assertThat(SlotOwnershipCheck.doubtfulSlots(NODES.replace("master,fail ", "master "), 1, 2))
+        assertThat(SlotOwnershipCheck.possiblyMigratedSlots(NODES.replace("master,fail ", "master "), 1, 2))
                 .isNull();
-        assertThat(SlotOwnershipCheck.doubtfulSlots(NODES.replace("myself,master", "myself,slave"), 1, 2))
+        assertThat(SlotOwnershipCheck.possiblyMigratedSlots(NODES.replace("myself,master", "myself,slave"), 1, 2))
                 .isNull();
-        assertThat(SlotOwnershipCheck.doubtfulSlots(null, 1, 2)).isNull();
+        assertThat(SlotOwnershipCheck.possiblyMigratedSlots(null, 1, 2)).isNull();
     }
 }

@@ -71,7 +71,7 @@ public final class ProbeSockets extends AsyncClient {
     public EventLoop eventLoopOf(StatefulConnection<?, ?> connection) {
         Scheduler scheduler = NETWORK.get().scheduler;
         return fake(EventLoop.class, (self, method, arguments) -> {
-            scheduler.later(((TimeUnit) arguments[2]).toNanos((Long) arguments[1]), (Runnable) arguments[0]);
+            scheduler.schedule(((TimeUnit) arguments[2]).toNanos((Long) arguments[1]), (Runnable) arguments[0]);
             return null;
         });
     }

@@ -3,15 +3,15 @@ package dev.lockstep.drill.internal.client;
 import java.io.Serializable;
 
 /**
- * One thread of the workload, and the session in which it calls.
+ * One thread of a drill's workload, and the client session that it uses.
  *
- * @param thread its number, from 0
+ * @param thread the thread's index, from 0
  * @param session {@link #SHARED}, or the number of its own session
- * @param boundNanos how old its bounded reads may be; 0 if it makes none
+ * @param boundNanos the maximum staleness of its bounded reads; 0 if it makes none
  */
 record Actor(int thread, int session, long boundNanos) implements Serializable {
 
-    /** The session of the threads that share one client's views, and therefore one floor of what they have seen. */
+    /** The session number of the threads that share the client's default session, and so must see each other's reads and writes. */
     static final int SHARED = -1;
 
     String label() {

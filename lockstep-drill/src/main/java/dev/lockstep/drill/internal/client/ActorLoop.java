@@ -10,20 +10,20 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** One thread of a workload: makes the calls at its pace and records their outcomes. */
+/** The loop of one actor (a thread of a drill's workload): calls the client at a fixed rate and records each outcome. */
 final class ActorLoop implements Runnable {
-    /** What all workers of a client have counted so far. */
-    record Tally(LongAdder ok, LongAdder failed, LongAdder unconfirmed, Map<Integer, Long> bySlot) {
-        Tally() {
+    /** The call counters that all actors of a client share. */
+    record Counters(LongAdder ok, LongAdder failed, LongAdder unconfirmed, Map<Integer, Long> bySlot) {
+        Counters() {
             this(new LongAdder(), new LongAdder(), new LongAdder(), new ConcurrentHashMap<>());
         }
     }
 
     private final Actor actor;
-    private final Supplier<Workload.Next> workload;
-    private final Subject subject;
-    private final Tally tally;
-    private final LongSupplier clock;
+    private final Supplier<Workload.PlannedCall> workload;
+    private final ClientAdapter client;
+    private final Counters counters;
+    private final LongSupplier nanoClock;
     private final long periodNanos;
     private final List<RecordedCall> calls = new ArrayList<>();
     private volatile boolean stopped;
@@ -33,82 +33,86 @@ final class ActorLoop implements Runnable {
 
     ActorLoop(
             Actor actor,
-            Supplier<Workload.Next> workload,
-            Subject subject,
-            Tally tally,
-            LongSupplier clock,
+            Supplier<Workload.PlannedCall> workload,
+            ClientAdapter client,
+            Counters counters,
+            LongSupplier nanoClock,
             long periodNanos) {
         this.actor = actor;
         this.workload = workload;
-        this.subject = subject;
-        this.tally = tally;
-        this.clock = clock;
+        this.client = client;
+        this.counters = counters;
+        this.nanoClock = nanoClock;
         this.periodNanos = periodNanos;
     }
 
     @Override
     public void run() {
         try {
-            work();
+            callUntilStopped();
         } catch (Throwable e) {
             failure = e;
             throw e;
         }
     }
 
-    private void work() {
-        Subject.Session session = subject.session(actor);
+    private void callUntilStopped() {
+        ClientAdapter.Session session = client.openSession(actor);
         // Threads start spread over one period, so that the load is even from the beginning.
-        long due = clock.getAsLong() + periodNanos * (actor.thread() % 16) / 16;
+        long nextCallNanos = nanoClock.getAsLong() + periodNanos * (actor.thread() % 16) / 16;
         while (!stopped) {
-            long now = clock.getAsLong();
-            if (now < due) {
-                LockSupport.parkNanos(due - now);
+            long nowNanos = nanoClock.getAsLong();
+            if (nowNanos < nextCallNanos) {
+                LockSupport.parkNanos(nextCallNanos - nowNanos);
                 continue;
             }
             // A thread that was held up skips the calls that it missed.
-            due = Math.max(due + periodNanos, now);
+            nextCallNanos = Math.max(nextCallNanos + periodNanos, nowNanos);
             session = call(session, workload.get());
         }
     }
 
-    /** Returns the session for the next call. */
-    private Subject.Session call(Subject.Session session, Workload.Next next) {
-        long began = clock.getAsLong();
-        long invoked = began;
+    /**
+     * Makes and records one call, after handing the session over through its token if the workload requests that. Returns the session for
+     * the next call.
+     */
+    private ClientAdapter.Session call(ClientAdapter.Session session, Workload.PlannedCall next) {
+        long startNanos = nanoClock.getAsLong();
+        long invokedNanos = startNanos;
         long value = next.value();
         CallOutcome outcome = CallOutcome.OK;
         boolean isSent = false;
         try {
             if (next.handOver()) {
                 session = session.handOver();
-                invoked = clock.getAsLong(); // a control has no token to wait for
+                invokedNanos =
+                        nanoClock.getAsLong(); // excludes the wait for the token, which plain Lettuce does not have
             }
             isSent = true;
             value = send(session, next);
         } catch (RuntimeException e) {
-            outcome = isSent ? subject.outcome(e) : notHandedOver(e);
+            outcome = isSent ? client.classifyFailure(e) : handOverFailure(e);
         }
-        calls.add(
-                new RecordedCall(actor, next.op(), next.key().id(), value, invoked, clock.getAsLong(), outcome, began));
-        (outcome.ok() ? tally.ok() : tally.failed()).increment();
-        tally.bySlot().merge(next.key().slot(), 1L, Long::sum);
+        calls.add(new RecordedCall(
+                actor, next.op(), next.key().id(), value, invokedNanos, nanoClock.getAsLong(), outcome, startNanos));
+        (outcome.ok() ? counters.ok() : counters.failed()).increment();
+        counters.bySlot().merge(next.key().slot(), 1L, Long::sum);
         if (outcome.kind() == CallOutcome.Kind.UNCONFIRMED) {
-            tally.unconfirmed().increment();
+            counters.unconfirmed().increment();
         }
         return session;
     }
 
-    private static CallOutcome notHandedOver(RuntimeException failure) {
+    private static CallOutcome handOverFailure(RuntimeException failure) {
         return new CallOutcome(
                 CallOutcome.Kind.NOT_APPLIED, "hand-over: " + failure.getClass().getSimpleName());
     }
 
-    private static long send(Subject.Session session, Workload.Next next) {
+    private static long send(ClientAdapter.Session session, Workload.PlannedCall next) {
         Key key = next.key();
         return switch (next.op()) {
             case WRITE -> {
-                session.set(key.name(), WorkloadKeys.value(key, next.value()));
+                session.set(key.name(), WorkloadKeys.formatValue(key, next.value()));
                 yield next.value();
             }
             case INCREMENT -> session.increment(key.name());
@@ -117,7 +121,7 @@ final class ActorLoop implements Runnable {
                 yield next.value();
             }
             case READ_PRIMARY, READ_REPLICA, READ_SESSION, READ_BOUNDED, READ_NEAR, READ_NEAR_BOUNDED ->
-                WorkloadKeys.sequence(key, session.get(key.name(), next.op()));
+                WorkloadKeys.parseSequence(key, session.get(key.name(), next.op()));
         };
     }
 

@@ -11,30 +11,31 @@ import java.util.List;
  */
 record ApplicationPauses(List<FaultWindow> windows) {
 
-    /** @param faults in the order of their start */
-    static ApplicationPauses among(List<FaultWindow> faults) {
+    /** Selects the pauses from a drill's faults, which must be sorted by start time. */
+    static ApplicationPauses fromFaults(List<FaultWindow> faults) {
         return new ApplicationPauses(faults.stream()
                 .filter(fault -> fault.kind() == FaultKind.PAUSE_APP)
                 .toList());
     }
 
     /** How long the application ran between two moments. */
-    long ranBetween(long from, long to) {
-        long ran = to - from;
+    long runningNanosBetween(long fromNanos, long toNanos) {
+        long runningNanos = toNanos - fromNanos;
         for (FaultWindow pause : windows) {
-            ran -= Math.max(0, Math.min(to, pause.healedNanos()) - Math.max(from, pause.fromNanos()));
+            runningNanos -=
+                    Math.max(0, Math.min(toNanos, pause.healedNanos()) - Math.max(fromNanos, pause.fromNanos()));
         }
-        return ran;
+        return runningNanos;
     }
 
-    /** The moment at which the application has run for {@code nanos} since {@code from}. */
-    long afterRunning(long from, long nanos) {
-        long to = from + nanos;
+    /** The time at which the application has run for {@code runningNanos} since {@code fromNanos}. */
+    long nanosAfterRunningFor(long fromNanos, long runningNanos) {
+        long toNanos = fromNanos + runningNanos;
         for (FaultWindow pause : windows) {
-            if (pause.fromNanos() < to && pause.healedNanos() > from) {
-                to += pause.healedNanos() - Math.max(from, pause.fromNanos());
+            if (pause.fromNanos() < toNanos && pause.healedNanos() > fromNanos) {
+                toNanos += pause.healedNanos() - Math.max(fromNanos, pause.fromNanos());
             }
         }
-        return to;
+        return toNanos;
     }
 }

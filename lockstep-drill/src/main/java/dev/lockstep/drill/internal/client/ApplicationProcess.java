@@ -9,7 +9,7 @@ import dev.lockstep.local.LocalProcess;
 import java.util.List;
 import java.util.function.Supplier;
 
-/** The clients of a drill in a {@link Pod}, which a fault can freeze. */
+/** Runs the clients of a drill in a {@link Pod} (a child JVM), so that a fault can freeze them. */
 final class ApplicationProcess implements ClientApplication {
     private final Pod<ClientProgram, CallCount> pod = new Pod<>(1, ClientProgram.class);
     private final Supplier<NodeRoles> roles;
@@ -19,9 +19,9 @@ final class ApplicationProcess implements ClientApplication {
     /** Starts the process, and waits until its clients are connected. */
     ApplicationProcess(List<String> uris, DrillSettings settings, Supplier<NodeRoles> roles)
             throws InterruptedException {
-        NodeRoles now = roles.get();
+        NodeRoles currentRoles = roles.get();
         this.roles = roles;
-        this.sentRoles = now;
+        this.sentRoles = currentRoles;
         DrillSettings.Load load = settings.load();
         DrillEndpoint endpoint = settings.endpoint();
         ClientProgram.Setup setup = new ClientProgram.Setup(
@@ -32,7 +32,7 @@ final class ApplicationProcess implements ClientApplication {
                 load.timeout(),
                 settings.seed());
         try {
-            this.keys = Pod.await(pod.order(program -> program.connect(setup, now)));
+            this.keys = Pod.await(pod.submit(program -> program.connect(setup, currentRoles)));
         } catch (RuntimeException | InterruptedException e) {
             pod.close();
             throw e;
@@ -49,18 +49,18 @@ final class ApplicationProcess implements ClientApplication {
     }
 
     @Override
-    public void start(long origin) {
-        var unused = pod.command(program -> program.start(origin));
+    public void start(long originNanos) {
+        var unused = pod.execute(program -> program.start(originNanos));
     }
 
     /** Sends the roles only when they change, so that they cannot fill the pipe of a frozen process. */
     @Override
     public void tick() {
         var unused = pod.status(); // throws if the process has ended
-        NodeRoles now = roles.get();
-        if (!now.equals(sentRoles)) {
-            sentRoles = now;
-            var unusedReply = pod.command(program -> program.observe(now));
+        NodeRoles currentRoles = roles.get();
+        if (!currentRoles.equals(sentRoles)) {
+            sentRoles = currentRoles;
+            var unusedReply = pod.execute(program -> program.updateRoles(currentRoles));
         }
     }
 
@@ -71,13 +71,13 @@ final class ApplicationProcess implements ClientApplication {
 
     @Override
     public void finish() throws InterruptedException {
-        pod.process().resume(); // a drill that gives up has not healed its faults yet
-        Pod.await(pod.command(program -> program.clients().finish()));
+        pod.process().resume(); // an aborted drill may have left the process frozen
+        Pod.await(pod.execute(program -> program.clients().finish()));
     }
 
     @Override
     public List<ClientRecord> records() throws InterruptedException {
-        return Pod.await(pod.order(program -> program.clients().records()));
+        return Pod.await(pod.submit(program -> program.clients().records()));
     }
 
     @Override

@@ -3,7 +3,7 @@ package dev.lockstep.drill.internal.client;
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Violation;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -22,27 +22,28 @@ final class AppliedTwiceChecker implements Checker {
     @Override
     public List<Finding> check(ClientHistory history) {
         List<Violation> violations = new ArrayList<>();
-        Map<Integer, Counted> counters = new HashMap<>();
-        long judged = 0;
+        Map<Integer, CounterState> counters = new HashMap<>();
+        long checkedCount = 0;
         for (RecordedCall call : history.calls()) {
             if (call.op() == Op.INCREMENT) {
-                judged += call.ok() ? 1 : 0;
-                counters.computeIfAbsent(call.key(), key -> new Counted()).call(call, history.key(call), violations);
+                checkedCount += call.ok() ? 1 : 0;
+                counters.computeIfAbsent(call.key(), key -> new CounterState())
+                        .onIncrement(call, history.key(call), violations);
             }
         }
         for (Key key : history.keys()) {
-            long[] held = history.finals().get(key.id());
-            if (held == null) {
+            long[] finalValues = history.finalValues().get(key.id());
+            if (finalValues == null) {
                 continue;
             }
             if (key.type() == Key.Type.LIST) {
-                judged += held.length;
-                checkList(history, key, held, violations);
+                checkedCount += finalValues.length;
+                checkList(history, key, finalValues, violations);
             } else if (key.type() == Key.Type.COUNTER) {
-                counters.getOrDefault(key.id(), new Counted()).end(held[0], key, violations);
+                counters.getOrDefault(key.id(), new CounterState()).checkFinalValue(finalValues[0], key, violations);
             }
         }
-        return List.of(new Finding(Anomaly.APPLIED_TWICE, judged, violations));
+        return List.of(new Finding(Anomaly.APPLIED_TWICE, checkedCount, violations));
     }
 
     private static void checkList(ClientHistory history, Key key, long[] elements, List<Violation> violations) {
@@ -51,57 +52,62 @@ final class AppliedTwiceChecker implements Checker {
             if (!seen.add(element)) {
                 violations.add(new Violation(
                         Anomaly.APPLIED_TWICE,
-                        pushed(history, key, element),
+                        pushTimeNanos(history, key, element),
                         "Element " + element + " was pushed once and stands more than once in " + key.name()));
             }
         }
     }
 
-    private static long pushed(ClientHistory history, Key key, long element) {
+    private static long pushTimeNanos(ClientHistory history, Key key, long element) {
         return history.calls().stream()
                 .filter(call -> call.op().isAppend() && call.key() == key.id() && call.value() == element)
-                .mapToLong(RecordedCall::returned)
+                .mapToLong(RecordedCall::returnedNanos)
                 .findFirst()
                 .orElse(0);
     }
 
-    private static final class Counted {
-        private long highest;
-        private long unaccounted;
-        private long last;
+    private static final class CounterState {
+        private long highestValue;
+        private long unknownIncrements;
+        private long lastReturnNanos;
 
-        void call(RecordedCall call, Key key, List<Violation> violations) {
-            last = call.returned();
+        void onIncrement(RecordedCall call, Key key, List<Violation> violations) {
+            lastReturnNanos = call.returnedNanos();
             if (call.outcome().kind() == CallOutcome.Kind.UNKNOWN) {
-                unaccounted++;
+                unknownIncrements++;
             } else if (call.ok()) {
-                account(
+                checkSurplus(
                         call.value() - 1,
-                        call.returned(),
-                        "INCR of " + key.name() + " answered " + call.value() + " at " + Words.at(call.returned()),
+                        call.returnedNanos(),
+                        "INCR of " + key.name() + " answered " + call.value() + " at "
+                                + Formats.timestamp(call.returnedNanos()),
                         violations);
-                highest = Math.max(highest, call.value());
+                highestValue = Math.max(highestValue, call.value());
             }
         }
 
-        void end(long held, Key key, List<Violation> violations) {
-            account(held, last, "After the last call " + key.name() + " held " + held, violations);
+        void checkFinalValue(long finalValue, Key key, List<Violation> violations) {
+            checkSurplus(
+                    finalValue,
+                    lastReturnNanos,
+                    "After the last call " + key.name() + " held " + finalValue,
+                    violations);
         }
 
         /** Attributes a counter's surplus to calls with an unknown outcome. Any remaining surplus was applied twice. */
-        private void account(long value, long at, String seen, List<Violation> violations) {
-            long surplus = value - highest;
+        private void checkSurplus(long value, long atNanos, String observation, List<Violation> violations) {
+            long surplus = value - highestValue;
             if (surplus <= 0) {
                 return;
             }
-            if (surplus > unaccounted) {
+            if (surplus > unknownIncrements) {
                 violations.add(new Violation(
                         Anomaly.APPLIED_TWICE,
-                        at,
-                        seen + ": " + (surplus - unaccounted) + " more than its only caller has called"));
+                        atNanos,
+                        observation + ": " + (surplus - unknownIncrements) + " more than its only caller has called"));
             }
-            unaccounted = Math.max(0, unaccounted - surplus);
-            highest = value;
+            unknownIncrements = Math.max(0, unknownIncrements - surplus);
+            highestValue = value;
         }
     }
 }

@@ -5,17 +5,18 @@ import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Violation;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 
 /**
- * Checks that a client without a primary answers the reads that its replicas can answer within the promises. A pure function.
+ * Checks that, while a shard has no primary, the client still serves the reads for which its replicas are fresh enough. A pure function.
  *
- * <p>No read has a time limit. It is judged if the replicas passed a steady series of checks after it began, and is a violation if
- * it failed, or had not returned by their last check of the outage. A machine that stalls breaks the series, and so judges fewer reads.
- * A wrong value needs no series.
+ * <p>During an outage the drill checks the replicas repeatedly over separate connections. These checks take the place of a time limit: a
+ * read is evaluated if the replicas passed a steady series of checks after it began. It is a violation if it failed, or had not returned by
+ * the last check of the outage. A stalled machine breaks the series, so fewer reads are evaluated. A wrong value is a violation even
+ * without a series.
  */
 final class AvailabilityChecker {
 
@@ -24,75 +25,82 @@ final class AvailabilityChecker {
     /** Three socket timeouts. A client needs one to notice a silent primary. */
     private static final long MIN_SERIES_NANOS = 750_000_000;
 
-    /** After a longer gap between checks, the client may rightly have taken a replica for silent. */
+    /** After a longer gap between checks, the client may rightly have considered a replica unresponsive. */
     private static final long MAX_GAP_NANOS = 200_000_000;
 
     /** The faults that take the primary away at once, and leave its replicas alone. */
-    static final Set<FaultKind> OUTAGES =
+    static final Set<FaultKind> OUTAGE_FAULTS =
             Set.of(FaultKind.KILL_PRIMARY, FaultKind.FREEZE_PRIMARY, FaultKind.CUT_APP_PRIMARY);
 
     /** The faults that may overlap an outage. Any other could hide a replica or another primary from the client, or move the keys. */
-    static final Set<FaultKind> HARMLESS = Set.of(
+    static final Set<FaultKind> HARMLESS_FAULTS = Set.of(
             FaultKind.PAUSE_APP, FaultKind.KILL_SENTINEL, FaultKind.PAUSE_SENTINEL, FaultKind.SLOW_PRIMARY_REPLICA);
 
     private AvailabilityChecker() {}
 
     /** Returns no finding if no read could be judged. */
     static List<Finding> check(List<ProbedOutage> outages, List<FaultWindow> faults) {
-        long judged = 0;
+        long checkedCount = 0;
         List<Violation> violations = new ArrayList<>();
         for (ProbedOutage outage : outages) {
-            long end = undisturbedUntil(outage, faults);
-            List<Long> checks =
-                    outage.replicaChecks().stream().filter(at -> at < end).toList();
+            long endNanos = undisturbedUntilNanos(outage, faults);
+            List<Long> checkTimesNanos = outage.replicaCheckTimesNanos().stream()
+                    .filter(atNanos -> atNanos < endNanos)
+                    .toList();
             for (ProbedOutage.Read read : outage.reads()) {
-                List<Long> later =
-                        checks.stream().filter(at -> at > read.invoked()).toList();
-                if (!hasSteadySeries(later) && !(read.wrongValue() && read.returned() < end)) {
+                List<Long> laterChecksNanos = checkTimesNanos.stream()
+                        .filter(atNanos -> atNanos > read.invokedNanos())
+                        .toList();
+                if (!hasSteadySeries(laterChecksNanos) && !(read.wrongValue() && read.returnedNanos() < endNanos)) {
                     continue;
                 }
-                judged++;
-                if (read.failure() != null || read.returned() > checks.get(checks.size() - 1)) {
-                    violations.add(violation(read, later.size()));
+                checkedCount++;
+                if (read.failure() != null || read.returnedNanos() > checkTimesNanos.get(checkTimesNanos.size() - 1)) {
+                    violations.add(violation(read, laterChecksNanos.size()));
                 }
             }
         }
-        return judged == 0 ? List.of() : List.of(new Finding(Anomaly.READ_NOT_ANSWERED, judged, violations));
+        return checkedCount == 0
+                ? List.of()
+                : List.of(new Finding(Anomaly.READ_NOT_ANSWERED, checkedCount, violations));
     }
 
     /** When the outage's fault was healed, or one began that is not harmless. */
-    private static long undisturbedUntil(ProbedOutage outage, List<FaultWindow> faults) {
-        long end = Long.MAX_VALUE;
+    private static long undisturbedUntilNanos(ProbedOutage outage, List<FaultWindow> faults) {
+        long endNanos = Long.MAX_VALUE;
         for (FaultWindow fault : faults) {
-            if (fault.settledNanos() >= outage.fromNanos() && !HARMLESS.contains(fault.kind())) {
-                boolean isCause = OUTAGES.contains(fault.kind())
+            if (fault.settledNanos() >= outage.fromNanos() && !HARMLESS_FAULTS.contains(fault.kind())) {
+                boolean isCause = OUTAGE_FAULTS.contains(fault.kind())
                         && fault.shard() == outage.shard()
                         && fault.fromNanos() <= outage.fromNanos();
-                end = Math.min(end, isCause ? fault.healedNanos() : fault.fromNanos());
+                endNanos = Math.min(endNanos, isCause ? fault.healedNanos() : fault.fromNanos());
             }
         }
-        return end;
+        return endNanos;
     }
 
-    private static boolean hasSteadySeries(List<Long> checks) {
-        int first = 0;
-        for (int i = 1; i < checks.size(); i++) {
-            if (checks.get(i) - checks.get(i - 1) > MAX_GAP_NANOS) {
-                first = i;
-            } else if (i - first >= MIN_SERIES_CHECKS && checks.get(i) - checks.get(first) >= MIN_SERIES_NANOS) {
+    private static boolean hasSteadySeries(List<Long> checkTimesNanos) {
+        int seriesStart = 0;
+        for (int i = 1; i < checkTimesNanos.size(); i++) {
+            if (checkTimesNanos.get(i) - checkTimesNanos.get(i - 1) > MAX_GAP_NANOS) {
+                seriesStart = i;
+            } else if (i - seriesStart >= MIN_SERIES_CHECKS
+                    && checkTimesNanos.get(i) - checkTimesNanos.get(seriesStart) >= MIN_SERIES_NANOS) {
                 return true;
             }
         }
         return false;
     }
 
-    private static Violation violation(ProbedOutage.Read read, int checks) {
+    private static Violation violation(ProbedOutage.Read read, int checkCount) {
         String outcome = read.failure() == null ? "returned only" : "ended with " + read.failure();
         return new Violation(
                 Anomaly.READ_NOT_ANSWERED,
-                read.invoked(),
-                "A read " + read.what() + " began at " + Words.at(read.invoked()) + " and " + outcome + " at "
-                        + Words.at(read.returned()) + ", although each replica was fresh enough, and answered " + checks
+                read.invokedNanos(),
+                "A read " + read.description() + " began at " + Formats.timestamp(read.invokedNanos()) + " and "
+                        + outcome + " at "
+                        + Formats.timestamp(read.returnedNanos())
+                        + ", although each replica was fresh enough, and answered " + checkCount
                         + " later reads");
     }
 }

@@ -8,7 +8,7 @@ import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.DrilledServers;
 import dev.lockstep.drill.internal.faults.FaultObserver;
-import dev.lockstep.drill.internal.faults.Placement;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Position;
@@ -40,11 +40,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The workload that {@link AvailabilityChecker} judges. While a shard has no primary, three threads wait in a DEL, a script and a BLPOP.
- * Others read through the same shared views, and one checks the replicas over plain connections.
+ * A drill workload that records whether replica reads keep working while a shard has no primary; {@link AvailabilityChecker} evaluates the
+ * records. During the outage, three threads block in a DEL, a script and a BLPOP. Others read through the same client, and one checks the
+ * replicas over plain Lettuce connections.
  *
- * <p>It has its own client, which is idle between faults. A client under load may have seen a write that no replica has, and then must
- * not answer. For this one, the primary's position just before the fault bounds all that it has seen.
+ * <p>The probe has its own client, which is idle between faults. A client under load may have seen a write that no replica has, and then
+ * must not read from a replica. An idle client has seen nothing beyond the primary's replication position just before the fault.
  */
 final class AvailabilityProbe implements FaultObserver, AutoCloseable {
 
@@ -57,45 +58,45 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
 
     private final DrilledServers servers;
     private final Lockstep client;
-    private final RedisClient plain;
+    private final RedisClient lettuceClient;
     private final List<Outage> outages = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
-    private @Nullable Outage prepared;
+    private @Nullable Outage preparedOutage;
 
     AvailabilityProbe(DrilledServers servers, List<String> uris) {
         this.servers = servers;
         this.client =
-                Lockstep.builder(LockstepSubject.deployment(uris, TIMEOUT)).connect();
-        this.plain = RedisClient.create();
-        plain.setOptions(ClientOptions.builder().autoReconnect(false).build());
+                Lockstep.builder(LockstepAdapter.deployment(uris, TIMEOUT)).connect();
+        this.lettuceClient = RedisClient.create();
+        lettuceClient.setOptions(ClientOptions.builder().autoReconnect(false).build());
     }
 
     @Override
     public void beforeFault(FaultKind kind, int shard, List<FaultKind> running) {
         threads.removeIf(thread -> !thread.isAlive());
-        if (!AvailabilityChecker.OUTAGES.contains(kind)
-                || !AvailabilityChecker.HARMLESS.containsAll(running)
+        if (!AvailabilityChecker.OUTAGE_FAULTS.contains(kind)
+                || !AvailabilityChecker.HARMLESS_FAULTS.containsAll(running)
                 || !threads.isEmpty()
                 || client.unkeptPromises().containsKey(Promise.REPLICA_READS)) {
             return;
         }
         Outage outage = new Outage(shard);
         try {
-            prepared = outage.prepare() ? outage : null;
+            preparedOutage = outage.prepare() ? outage : null;
         } catch (RedisException | LocalRedisException e) {
             LOG.debug("Availability is not judged in this fault", e);
         }
-        if (prepared == null) {
+        if (preparedOutage == null) {
             outage.end();
         }
     }
 
     @Override
-    public void faultInjected() {
-        if (prepared != null) {
-            outages.add(prepared);
-            prepared.start();
-            prepared = null;
+    public void onFaultInjected() {
+        if (preparedOutage != null) {
+            outages.add(preparedOutage);
+            preparedOutage.start();
+            preparedOutage = null;
         }
     }
 
@@ -109,54 +110,55 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
             }
         }
         return outages.stream()
-                .map(outage -> new ProbedOutage(outage.shard, outage.fromNanos, outage.replicaChecks, outage.reads))
+                .map(outage ->
+                        new ProbedOutage(outage.shard, outage.fromNanos, outage.replicaCheckTimesNanos, outage.reads))
                 .toList();
     }
 
     @Override
     public void close() {
         client.close();
-        plain.shutdown(Duration.ZERO, SETUP_TIMEOUT);
+        lettuceClient.shutdown(Duration.ZERO, SETUP_TIMEOUT);
     }
 
     /** A prefix that puts keys into a slot of the shard. */
-    private String prefixIn(int shard) {
-        BitSet owned = servers.placement().ownedBy(shard);
-        return IntStream.range(0, Placement.SLOTS)
+    private String keyPrefixInShard(int shard) {
+        BitSet ownedSlots = servers.placement().ownedBy(shard);
+        return IntStream.range(0, SlotPlacement.SLOTS)
                 .mapToObj(i -> "drill:availability:{" + i + "}:")
-                .filter(prefix -> owned.get(SlotHash.getSlot(prefix)))
+                .filter(prefix -> ownedSlots.get(SlotHash.getSlot(prefix)))
                 .findFirst()
                 .orElseThrow();
     }
 
     private final class Outage {
         final int shard;
-        final List<Long> replicaChecks = new CopyOnWriteArrayList<>();
+        final List<Long> replicaCheckTimesNanos = new CopyOnWriteArrayList<>();
         final List<ProbedOutage.Read> reads = new CopyOnWriteArrayList<>();
         long fromNanos;
 
         private final String prefix;
         private final String value = "outage " + outages.size();
         private final List<StatefulRedisConnection<String, String>> replicas = new ArrayList<>();
-        private @Nullable Position maxSeen;
-        private volatile boolean over;
+        private @Nullable Position requiredPosition;
+        private volatile boolean ended;
 
         Outage(int shard) {
             this.shard = shard;
-            this.prefix = prefixIn(shard);
+            this.prefix = keyPrefixInShard(shard);
         }
 
         /** Returns whether the client reads from a replica, and the replicas have all that it has seen. */
         boolean prepare() {
             for (LocalServer replica : servers.replicas(shard)) {
-                StatefulRedisConnection<String, String> connection = plain.connect(RedisURI.builder()
+                StatefulRedisConnection<String, String> connection = lettuceClient.connect(RedisURI.builder()
                         .withHost(replica.host())
                         .withPort(replica.port())
                         .withPassword(DrilledServers.PASSWORD.toCharArray())
                         .withTimeout(SETUP_TIMEOUT)
                         .build());
                 replicas.add(connection);
-                if (servers.placement().shards() > 1) {
+                if (servers.placement().shardCount() > 1) {
                     connection.sync().readOnly();
                 }
             }
@@ -164,16 +166,16 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
             if (replicas.isEmpty() || !await(this::clientReadsFromReplica)) {
                 return false;
             }
-            maxSeen = ReplicationInfo.parse(
+            requiredPosition = ReplicationInfo.parse(
                             String.valueOf(servers.primary(shard).command("INFO", "replication")))
                     .position();
-            return await(this::replicasCanAnswer);
+            return await(this::canReplicasServeReads);
         }
 
         private boolean await(BooleanSupplier condition) {
-            long deadline = servers.now() + SETUP_TIMEOUT.toNanos();
+            long deadlineNanos = servers.nowNanos() + SETUP_TIMEOUT.toNanos();
             while (!condition.getAsBoolean()) {
-                if (servers.now() > deadline) {
+                if (servers.nowNanos() > deadlineNanos) {
                     return false;
                 }
                 LockSupport.parkNanos(CHECK_INTERVAL_NANOS);
@@ -182,13 +184,13 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
         }
 
         private boolean clientReadsFromReplica() {
-            long before = client.stats().replicaReads();
+            long replicaReadsBefore = client.stats().replicaReads();
             client.replica().within(SETUP_TIMEOUT).sync().get(prefix + "present");
-            return client.stats().replicaReads() > before;
+            return client.stats().replicaReads() > replicaReadsBefore;
         }
 
-        private boolean replicasCanAnswer() {
-            Position required = Objects.requireNonNull(maxSeen);
+        private boolean canReplicasServeReads() {
+            Position required = Objects.requireNonNull(requiredPosition);
             List<CompletableFuture<Boolean>> replies = replicas.stream()
                     .map(StatefulRedisConnection::async)
                     .map(replica -> replica.get(prefix + "present")
@@ -210,7 +212,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
         }
 
         void start() {
-            fromNanos = servers.now();
+            fromNanos = servers.nowNanos();
             RedisCommands<String, String> shared = client.session().sync();
             spawn(() -> shared.del(prefix + "deleted"));
             spawn(() ->
@@ -230,7 +232,10 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                     });
         }
 
-        /** A task that ends also ends the outage, unless its call was never sent: it may raise what reads require. */
+        /**
+         * Runs the task on a new thread. When the task ends, so does the recorded outage, because a call that was sent may raise the offset
+         * that later reads require. A call that was never sent does not end it.
+         */
         private void spawn(Runnable task) {
             threads.add(Daemons.start("drill-availability", () -> {
                 boolean sent = true;
@@ -241,7 +246,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                     LOG.debug("A call failed in the outage", e);
                 } finally {
                     if (sent) {
-                        over = true;
+                        ended = true;
                     }
                 }
             }));
@@ -249,8 +254,10 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
 
         private void checkReplicas() {
             try {
-                for (long at = servers.now(); replicasCanAnswer() && !over; at = servers.now()) {
-                    replicaChecks.add(at);
+                for (long checkStartNanos = servers.nowNanos();
+                        canReplicasServeReads() && !ended;
+                        checkStartNanos = servers.nowNanos()) {
+                    replicaCheckTimesNanos.add(checkStartNanos);
                     LockSupport.parkNanos(CHECK_INTERVAL_NANOS);
                 }
             } finally {
@@ -259,9 +266,9 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
         }
 
         private void keepReading(String viewName, View<String, String> view, String key, @Nullable String expected) {
-            while (!over) {
+            while (!ended) {
                 LockSupport.parkNanos(READ_INTERVAL_NANOS);
-                long invoked = servers.now();
+                long invokedNanos = servers.nowNanos();
                 String failure;
                 boolean wrongValue = false;
                 try {
@@ -272,12 +279,16 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                     failure = e.getClass().getSimpleName();
                 }
                 reads.add(new ProbedOutage.Read(
-                        "of the " + key + " key by " + viewName, invoked, servers.now(), failure, wrongValue));
+                        "of the " + key + " key by " + viewName,
+                        invokedNanos,
+                        servers.nowNanos(),
+                        failure,
+                        wrongValue));
             }
         }
 
         void end() {
-            over = true;
+            ended = true;
             replicas.forEach(StatefulRedisConnection::close);
         }
     }

@@ -5,7 +5,7 @@ import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.FaultLoop;
 import dev.lockstep.drill.internal.faults.FaultObserver;
-import dev.lockstep.drill.internal.faults.Placement;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -13,8 +13,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps each fault's window open until it has the calls that {@link ClientJudge} requires. A fixed time or total would not do: the
- * machine may be slow, and a shard gets few calls once most of its keys have moved away.
+ * Extends each fault's time window until it contains the number of calls that a conclusive verdict requires. A fixed time or total would
+ * not do: the machine may be slow, and a shard gets few calls once most of its keys have moved away.
  */
 final class CallQuota implements FaultObserver {
 
@@ -24,7 +24,10 @@ final class CallQuota implements FaultObserver {
     private record FaultId(FaultKind kind, long fromNanos) {}
 
     private static final class Progress {
-        /** The first count after the fault began. A count from another process may be older, above all while that is frozen. */
+        /**
+         * The first count taken after the fault began. A count from another process may predate the fault, especially while that process is
+         * frozen.
+         */
         @Nullable
         CallCount baseline;
 
@@ -33,45 +36,47 @@ final class CallQuota implements FaultObserver {
     }
 
     private final Supplier<CallCount> counts;
-    private final Placement placement;
+    private final SlotPlacement placement;
     private final int threads;
-    private final Map<FaultId, Progress> byFault = new HashMap<>();
+    private final Map<FaultId, Progress> progressByFault = new HashMap<>();
 
-    CallQuota(Supplier<CallCount> counts, Placement placement, int threads) {
+    CallQuota(Supplier<CallCount> counts, SlotPlacement placement, int threads) {
         this.counts = counts;
         this.placement = placement;
         this.threads = threads;
     }
 
     @Override
-    public boolean needsMoreCalls(FaultWindow soFar) {
-        Progress progress = byFault.computeIfAbsent(new FaultId(soFar.kind(), soFar.fromNanos()), id -> new Progress());
+    public boolean needsMoreCalls(FaultWindow window) {
+        // The window is still open, so its settledNanos() is the current time.
+        Progress progress =
+                progressByFault.computeIfAbsent(new FaultId(window.kind(), window.fromNanos()), id -> new Progress());
         if (progress.missingCalls == 0) {
             return false;
         }
         CallCount count = counts.get();
-        if (progress.baseline == null && count.atNanos() >= soFar.fromNanos()) {
+        if (progress.baseline == null && count.atNanos() >= window.fromNanos()) {
             progress.baseline = count;
         }
-        long missing = missingCalls(soFar.shard(), Objects.requireNonNullElse(progress.baseline, count), count);
+        long missing = missingCalls(window.shard(), Objects.requireNonNullElse(progress.baseline, count), count);
         if (missing != progress.missingCalls) {
             progress.missingCalls = missing;
-            progress.advancedAtNanos = soFar.settledNanos();
+            progress.advancedAtNanos = window.settledNanos();
         }
-        return missing > 0 && soFar.settledNanos() - progress.advancedAtNanos < MAX_STALL_NANOS;
+        return missing > 0 && window.settledNanos() - progress.advancedAtNanos < MAX_STALL_NANOS;
     }
 
     private long missingCalls(int shard, CallCount before, CallCount after) {
         // Each thread may have ended one call before the fault, and counted it after the baseline.
-        long inAll = FaultLoop.CALLS_PER_FAULT + (long) threads;
-        long inShard = FaultLoop.CALLS_PER_FAULT / placement.shards() + (long) threads;
+        long missingInTotal = FaultLoop.MIN_CALLS_PER_FAULT + (long) threads;
+        long missingInShard = FaultLoop.MIN_CALLS_PER_FAULT / placement.shardCount() + (long) threads;
         for (Map.Entry<Integer, Long> slot : after.bySlot().entrySet()) {
             long calls = slot.getValue() - before.bySlot().getOrDefault(slot.getKey(), 0L);
-            inAll -= calls;
-            if (placement.surelyHolds(shard, slot.getKey(), before.atNanos(), after.atNanos())) {
-                inShard -= calls;
+            missingInTotal -= calls;
+            if (placement.certainlyOwns(shard, slot.getKey(), before.atNanos(), after.atNanos())) {
+                missingInShard -= calls;
             }
         }
-        return Math.max(0, inAll) + Math.max(0, inShard);
+        return Math.max(0, missingInTotal) + Math.max(0, missingInShard);
     }
 }

@@ -5,10 +5,10 @@ import dev.lockstep.drill.Finding;
 import java.util.List;
 
 /**
- * One promise, judged over a whole history. A pure function: no clock, no server, no state.
+ * Checks one guarantee against a client's whole history of calls. A pure function: no clock, no server, no state.
  *
- * <p>A checker reports a violation only if every possible course of events breaks the promise. It never holds an undecidable case
- * against the client.
+ * <p>A checker reports a violation only if every possible course of events breaks the guarantee. It never holds an undecidable case against
+ * the client.
  */
 interface Checker {
 
@@ -23,6 +23,6 @@ interface Checker {
                 new LossChecker(faults),
                 new SwitchoverChecker(faults),
                 new AppliedTwiceChecker(),
-                new OutOfNowhereChecker());
+                new UnwrittenValueChecker());
     }
 }

@@ -3,14 +3,21 @@ package dev.lockstep.drill.internal.client;
 import dev.lockstep.drill.internal.faults.CallCount;
 import java.util.List;
 
-/** The clients of a drill with their threads, connected and ready to start. Lists have the judged client first. Used by one thread. */
+/**
+ * The clients of a drill with their workload threads, connected and ready to start. Lists have the client under test first. Used by one
+ * thread.
+ */
 interface ClientApplication extends AutoCloseable {
 
     /** The keys of all clients. */
     List<Key> keys();
 
-    /** @param origin the {@link System#nanoTime} at which the drill's clock is zero */
-    void start(long origin);
+    /**
+     * Starts the workload threads.
+     *
+     * @param originNanos the {@link System#nanoTime} at which the drill's clock is zero
+     */
+    void start(long originNanos);
 
     /** Call this regularly while the calls go on. */
     default void tick() {}
@@ -25,7 +32,7 @@ interface ClientApplication extends AutoCloseable {
      */
     void finish() throws InterruptedException;
 
-    /** What each client has done and reported. Ask only after {@link #finish}. */
+    /** The calls and reports of each client. Call this only after {@link #finish}. */
     List<ClientRecord> records() throws InterruptedException;
 
     @Override

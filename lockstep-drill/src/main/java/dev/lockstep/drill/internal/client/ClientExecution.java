@@ -22,21 +22,21 @@ import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** One run of the client's drill: its servers, its clients and its faults. */
+/** One run of the client drill: starts the servers and the clients, injects the scheduled faults, and checks the recorded calls. */
 public final class ClientExecution implements AutoCloseable {
 
-    /** Behind an address, calls go on this long after the last fault, to show that the client has found the primary again. */
-    private static final Duration AFTERWARDS = Duration.ofSeconds(2);
+    /** Behind a simulated endpoint, calls continue this long after the last fault, to show that the client has found the primary again. */
+    private static final Duration POST_FAULT_DURATION = Duration.ofSeconds(2);
 
     private final DrillSettings settings;
     private final Schedule schedule;
-    private final List<Subject.Connector> clients;
+    private final List<ClientAdapter.Connector> clients;
     private final DrillListener listener;
     private final DrilledServers servers;
     private final ObservedShards observed;
     private @Nullable AvailabilityProbe probe;
 
-    private ClientExecution(DrillSettings settings, List<Subject.Connector> clients, DrillListener listener) {
+    private ClientExecution(DrillSettings settings, List<ClientAdapter.Connector> clients, DrillListener listener) {
         this.settings = settings;
         this.schedule = Schedule.of(settings);
         this.clients = clients;
@@ -47,101 +47,109 @@ public final class ClientExecution implements AutoCloseable {
 
     /** Drills Lockstep, and plain Lettuce as control. */
     public static DrillResult run(DrillSettings settings, DrillListener listener) throws InterruptedException {
-        return run(settings, settings.isDemo() ? Clients.DEMO : Clients.USUAL, listener);
+        return run(
+                settings,
+                settings.isDemo() ? InProcessClients.DEMO_CLIENTS : InProcessClients.DEFAULT_CLIENTS,
+                listener);
     }
 
-    static DrillResult run(DrillSettings settings, List<Subject.Connector> clients, DrillListener listener)
+    static DrillResult run(DrillSettings settings, List<ClientAdapter.Connector> clients, DrillListener listener)
             throws InterruptedException {
-        if (!clients.equals(Clients.USUAL) && Schedule.of(settings).pausesApplication()) {
+        if (!clients.equals(InProcessClients.DEFAULT_CLIENTS)
+                && Schedule.of(settings).pausesApplication()) {
             throw new IllegalArgumentException("only the usual clients can run in a process of their own");
         }
         listener.onPhase("starting servers");
         try (ClientExecution execution = new ClientExecution(settings, clients, listener)) {
-            return execution.play();
+            return execution.execute();
         }
     }
 
-    private DrillResult play() throws InterruptedException {
+    private DrillResult execute() throws InterruptedException {
         listener.onPhase("connecting clients");
         DrillEndpoint endpoint = settings.endpoint();
-        List<String> uris = endpoint == null ? List.of(servers.deployment().uri()) : servers.behind(endpoint);
-        if (clients.equals(Clients.USUAL)
+        List<String> uris = endpoint == null ? List.of(servers.deployment().uri()) : servers.openEndpoints(endpoint);
+        if (clients.equals(InProcessClients.DEFAULT_CLIENTS)
                 && schedule.steps().stream()
-                        .anyMatch(step -> AvailabilityChecker.OUTAGES.contains(
+                        .anyMatch(step -> AvailabilityChecker.OUTAGE_FAULTS.contains(
                                 step.fault().kind()))) {
             probe = new AvailabilityProbe(servers, uris);
         }
         if (schedule.pausesApplication()) {
             try (ApplicationProcess application = new ApplicationProcess(uris, settings, observed::roles)) {
-                return play(application, application.process());
+                return execute(application, application.process());
             }
         }
-        Subject.Context context = new Subject.Context(
+        ClientAdapter.Context context = new ClientAdapter.Context(
                 uris,
                 endpoint,
                 settings.load().timeout(),
-                servers::now,
+                servers::nowNanos,
                 observed::isPrimary,
                 observed::shardNamed,
                 settings.isDemo());
-        try (Clients application = new Clients(clients, context, settings.load(), settings.seed())) {
-            return play(application, null);
+        try (InProcessClients application = new InProcessClients(clients, context, settings.load(), settings.seed())) {
+            return execute(application, null);
         }
     }
 
-    private DrillResult play(ClientApplication application, @Nullable LocalProcess process)
+    private DrillResult execute(ClientApplication application, @Nullable LocalProcess process)
             throws InterruptedException {
         listener.onPhase("running");
         servers.startClock();
-        application.start(servers.origin());
+        application.start(servers.originNanos());
 
         Set<Integer> keySlots = application.keys().stream().map(Key::slot).collect(Collectors.toSet());
-        FaultLoop faults = servers.faults(
+        FaultLoop faultLoop = servers.newFaultLoop(
                 schedule, keySlots, () -> application.counts().get(0).ok(), process);
-        faults.addObserver(new CallQuota(
+        faultLoop.addObserver(new CallQuota(
                 () -> application.counts().get(0),
                 servers.placement(),
                 settings.load().threads()));
         if (probe != null) {
-            faults.addObserver(probe);
+            faultLoop.addObserver(probe);
         }
-        Runnable meanwhile = () -> {
+        Runnable onTick = () -> {
             application.tick();
             servers.reportProgress(schedule.length().toNanos(), application::counts);
         };
-        servers.strike(faults, schedule.length(), meanwhile);
+        servers.runFaults(faultLoop, schedule.length(), onTick);
         if (settings.endpoint() != null) {
-            servers.strike(faults, Duration.ofNanos(lastSettled(faults)).plus(AFTERWARDS), meanwhile);
+            servers.runFaults(
+                    faultLoop, Duration.ofNanos(lastRecoveryNanos(faultLoop)).plus(POST_FAULT_DURATION), onTick);
         }
         application.finish();
-        long end = servers.now();
-        servers.recover(faults);
+        long endNanos = servers.nowNanos();
+        servers.recover(faultLoop);
         listener.onPhase("judging");
-        return result(application.records(), probe == null ? List.of() : probe.finish(), faults, end);
+        return buildResult(application.records(), probe == null ? List.of() : probe.finish(), faultLoop, endNanos);
     }
 
-    private long lastSettled(FaultLoop faults) {
-        return faults.windows(servers.now()).stream()
+    private long lastRecoveryNanos(FaultLoop faultLoop) {
+        return faultLoop.windows(servers.nowNanos()).stream()
                 .mapToLong(FaultWindow::settledNanos)
                 .max()
                 .orElse(0);
     }
 
-    private DrillResult result(List<ClientRecord> records, List<ProbedOutage> outages, FaultLoop faults, long end) {
-        List<FaultWindow> windows = faults.windows(end);
-        List<NodeLane> lanes = observed.lanes(end);
+    private DrillResult buildResult(
+            List<ClientRecord> records, List<ProbedOutage> outages, FaultLoop faultLoop, long endNanos) {
+        List<FaultWindow> windows = faultLoop.windows(endNanos);
+        List<NodeLane> lanes = observed.lanes(endNanos);
         boolean replicaWasUp = lanes.stream()
                 .flatMap(lane -> lane.spans().stream())
                 .anyMatch(span -> span.state() == NodeLane.State.REPLICA);
-        ClientJudge.Conditions conditions =
-                new ClientJudge.Conditions(windows, end, replicaWasUp, faults.problem(), settings.endpoint() != null);
-        IntFunction<@Nullable LocalServer> owners = SlotOwners.holders(servers.deployment(), observed.count());
+        ClientJudge.Conditions conditions = new ClientJudge.Conditions(
+                windows, endNanos, replicaWasUp, faultLoop.failureReason(), settings.endpoint() != null);
+        IntFunction<@Nullable LocalServer> slotOwners =
+                SlotOwners.currentOwners(servers.deployment(), observed.shardCount());
         List<ClientResult> results = new ArrayList<>();
         for (ClientRecord client : records) {
-            ClientJudge.Conditions its = results.isEmpty() ? conditions.withOutages(outages) : conditions;
-            results.add(client.result(observed.changes(), servers.placement().snapshot(), owners, its));
+            ClientJudge.Conditions clientConditions = results.isEmpty() ? conditions.withOutages(outages) : conditions;
+            results.add(client.evaluate(
+                    observed.primaryChanges(), servers.placement().snapshot(), slotOwners, clientConditions));
         }
-        return new DrillResult(settings, end, servers.description(), windows, servers.failovers(), lanes, results);
+        return new DrillResult(settings, endNanos, servers.description(), windows, servers.failovers(), lanes, results);
     }
 
     @Override

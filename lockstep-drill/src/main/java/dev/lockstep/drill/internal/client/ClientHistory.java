@@ -3,8 +3,8 @@ package dev.lockstep.drill.internal.client;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.internal.faults.FaultTable;
 import dev.lockstep.drill.internal.faults.FaultTable.Trait;
-import dev.lockstep.drill.internal.faults.Placement;
 import dev.lockstep.drill.internal.faults.PrimaryChange;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import dev.lockstep.topology.Promise;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -13,37 +13,38 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * All calls of one client with their outcomes, and what happened to the servers meanwhile. Immutable.
+ * All calls of one client in a drill with their outcomes, and what happened to the servers meanwhile. Immutable.
  *
  * <p>Holds about 70 bytes per call.
  *
- * @param calls in the order of their invocation
- * @param finals by key id what the primary of its shard held after the last call: one number for a register or a counter, every element
- *     for a list; keys that could not be read are absent
- * @param placement where the keys were
+ * @param calls in invocation order
+ * @param reports the losses and rollbacks (losses of data that a session had seen) that the client reported
+ * @param finalValues the primary's contents after the last call, by key id: one number for a string or a counter, every element for a list;
+ *     keys that could not be read are absent
+ * @param placement which shard owned which slot over time
  */
 record ClientHistory(
         List<Key> keys,
         List<RecordedCall> calls,
         ClientReports reports,
-        List<PrimaryChange> changes,
-        Map<Integer, long[]> finals,
-        Placement placement,
+        List<PrimaryChange> primaryChanges,
+        Map<Integer, long[]> finalValues,
+        SlotPlacement placement,
         ApplicationPauses pauses) {
 
     ClientHistory {
         keys = List.copyOf(keys);
-        calls = sorted(calls, Comparator.comparingLong(RecordedCall::invoked));
-        changes = sorted(changes, Comparator.comparingLong(PrimaryChange::after));
-        finals = Map.copyOf(finals);
+        calls = sorted(calls, Comparator.comparingLong(RecordedCall::invokedNanos));
+        primaryChanges = sorted(primaryChanges, Comparator.comparingLong(PrimaryChange::latestNanos));
+        finalValues = Map.copyOf(finalValues);
     }
 
     /** A refused read reports a rollback for every shard that may have its key. */
-    private List<ReportedRollback> reportedBy(RecordedCall read) {
-        return IntStream.range(0, placement.shards())
-                .filter(shard -> placement.mayHold(shard, key(read).slot(), read.invoked(), read.returned()))
+    private List<ReportedRollback> rollbacksReportedBy(RecordedCall read) {
+        return IntStream.range(0, placement.shardCount())
+                .filter(shard -> placement.mayOwn(shard, key(read).slot(), read.invokedNanos(), read.returnedNanos()))
                 .mapToObj(shard ->
-                        new ReportedRollback(read.returned(), read.actor().session(), shard))
+                        new ReportedRollback(read.returnedNanos(), read.actor().session(), shard))
                 .toList();
     }
 
@@ -56,40 +57,40 @@ record ClientHistory(
     }
 
     List<RecordedCall> callsByReturn() {
-        return sorted(calls, Comparator.comparingLong(RecordedCall::returned));
+        return sorted(calls, Comparator.comparingLong(RecordedCall::returnedNanos));
     }
 
     /** The reported rollbacks in time order, including those that a refused read reported. */
     List<ReportedRollback> rollbacks() {
-        List<ReportedRollback> all = new ArrayList<>(reports.sessions());
+        List<ReportedRollback> all = new ArrayList<>(reports.rollbacks());
         for (RecordedCall call : calls) {
             if (call.op().isSessionRead() && call.outcome().kind() == CallOutcome.Kind.ROLLED_BACK) {
-                all.addAll(reportedBy(call));
+                all.addAll(rollbacksReportedBy(call));
             }
         }
-        return sorted(all, Comparator.comparingLong(ReportedRollback::at));
+        return sorted(all, Comparator.comparingLong(ReportedRollback::atNanos));
     }
 
     /** How many acknowledged writes to a key the client has reported as lost. */
-    long reportedLost(Key key) {
-        return reports.lost().getOrDefault(key.name(), 0L);
+    long reportedLossCount(Key key) {
+        return reports.lostWritesByKey().getOrDefault(key.name(), 0L);
     }
 
-    boolean claims(Promise promise) {
-        return !reports.unkept().containsKey(promise);
+    boolean guarantees(Promise promise) {
+        return !reports.unsupportedPromises().containsKey(promise);
     }
 
     /** Whether the client reported, after this write began, that the write's shard may have lost even fully replicated data. */
-    boolean reportedEmptied(RecordedCall write) {
-        return reports.emptied().stream()
-                .anyMatch(notice -> write.invoked() <= notice.at()
-                        && placement.mayHold(notice.shard(), key(write).slot(), write.invoked(), notice.at()));
+    boolean wasShardReportedEmptied(RecordedCall write) {
+        return reports.emptiedShards().stream()
+                .anyMatch(notice -> write.invokedNanos() <= notice.at()
+                        && placement.mayOwn(notice.shard(), key(write).slot(), write.invokedNanos(), notice.at()));
     }
 
     /** Whether the fault emptied a shard that may have held the write's key, after the write had begun. */
     boolean mayBeEmptiedBy(FaultWindow fault, RecordedCall write) {
-        return FaultTable.of(fault.kind()).has(Trait.EXCUSES_LOSS)
-                && write.invoked() <= fault.settledNanos()
-                && placement.mayHold(fault.shard(), key(write).slot(), fault.fromNanos(), fault.settledNanos());
+        return FaultTable.of(fault.kind()).has(Trait.MAY_LOSE_CONFIRMED_WRITES)
+                && write.invokedNanos() <= fault.settledNanos()
+                && placement.mayOwn(fault.shard(), key(write).slot(), fault.fromNanos(), fault.settledNanos());
     }
 }

@@ -17,29 +17,32 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Turns a history into a verdict. A pure function. */
+/**
+ * Runs all checkers on a client's recorded calls, and derives the verdict: INVALID if there is a violation, UNKNOWN if the drill gathered
+ * too little evidence, and VALID otherwise. A pure function.
+ */
 final class ClientJudge {
 
-    /** A client that makes only basic calls is not charged with these. */
-    private static final Set<Anomaly> OF_OPTIONAL_FEATURES =
+    /** These do not apply to a client that uses no staleness bounds, near caches or durable writes. */
+    private static final Set<Anomaly> OPTIONAL_FEATURE_ANOMALIES =
             Set.of(Anomaly.STALENESS_EXCEEDED, Anomaly.NEAR_CACHE_TOO_OLD, Anomaly.CONFIRMED_WRITE_LOST);
 
     private ClientJudge() {}
 
     /**
-     * The faults under which the client ran.
+     * The conditions under which the client ran.
      *
      * @param replicaWasUp whether any replica was in sync with its primary during the drill
-     * @param problem why a fault could not be injected; null if all were
-     * @param behindAddress whether the client was given only an address that moves
-     * @param outages those in which the client's availability was probed
+     * @param injectionFailure why a fault could not be injected; null if all were
+     * @param behindEndpoint whether the client knew only one endpoint, which follows the primary
+     * @param outages the outages in which the client's availability was probed
      */
     record Conditions(
             List<FaultWindow> faults,
             long lengthNanos,
             boolean replicaWasUp,
-            @Nullable String problem,
-            boolean behindAddress,
+            @Nullable String injectionFailure,
+            boolean behindEndpoint,
             List<ProbedOutage> outages) {
 
         /** Without a probe of availability. */
@@ -47,13 +50,13 @@ final class ClientJudge {
                 List<FaultWindow> faults,
                 long lengthNanos,
                 boolean replicaWasUp,
-                @Nullable String problem,
-                boolean behindAddress) {
-            this(faults, lengthNanos, replicaWasUp, problem, behindAddress, List.of());
+                @Nullable String injectionFailure,
+                boolean behindEndpoint) {
+            this(faults, lengthNanos, replicaWasUp, injectionFailure, behindEndpoint, List.of());
         }
 
         Conditions withOutages(List<ProbedOutage> probed) {
-            return new Conditions(faults, lengthNanos, replicaWasUp, problem, behindAddress, probed);
+            return new Conditions(faults, lengthNanos, replicaWasUp, injectionFailure, behindEndpoint, probed);
         }
     }
 
@@ -67,92 +70,98 @@ final class ClientJudge {
         List<Finding> findings = Stream.concat(
                         Checker.all(conditions.faults()).stream().flatMap(checker -> checker.check(history).stream()),
                         AvailabilityChecker.check(conditions.outages(), conditions.faults()).stream())
-                .filter(finding ->
-                        !isAllowed(finding.anomaly(), history.reports().unkept().keySet()))
+                .filter(finding -> !isAllowed(
+                        finding.anomaly(),
+                        history.reports().unsupportedPromises().keySet()))
                 .map(finding -> applies(finding, history) ? finding : new Finding(finding.anomaly(), 0, List.of()))
                 .sorted(Comparator.comparing(Finding::anomaly))
                 .toList();
-        Figures figures = Measurement.figures(history, conditions.lengthNanos(), readsByReplica);
+        Figures figures = ClientStatistics.figures(history, conditions.lengthNanos(), readsByReplica);
         return new ClientResult(
                 name,
                 settings,
                 verdict(history, findings, conditions, readsByReplica),
                 findings,
                 figures,
-                Measurement.throughput(history, findings, conditions.lengthNanos()),
-                history.reports().unkept());
+                ClientStatistics.throughput(history, findings, conditions.lengthNanos()),
+                history.reports().unsupportedPromises());
     }
 
     private static boolean applies(Finding finding, ClientHistory history) {
-        return !history.reports().basicCallsOnly() || !OF_OPTIONAL_FEATURES.contains(finding.anomaly());
+        return !history.reports().basicCallsOnly() || !OPTIONAL_FEATURE_ANOMALIES.contains(finding.anomaly());
     }
 
     private static Verdict verdict(
             ClientHistory history, List<Finding> findings, Conditions conditions, long readsByReplica) {
-        List<String> broken = new ArrayList<>();
-        List<String> doubts = new ArrayList<>();
+        List<String> invalidReasons = new ArrayList<>();
+        List<String> inconclusiveReasons = new ArrayList<>();
         for (Finding finding : findings) {
             int count = finding.violations().size();
             if (count > 0) {
-                broken.add(finding.anomaly().title() + ": " + count + " of " + finding.judged() + " judged");
+                invalidReasons.add(finding.anomaly().title() + ": " + count + " of " + finding.judged() + " judged");
             } else if (finding.judged() == 0 && applies(finding, history)) {
-                doubts.add("No call could show whether this happens: "
+                inconclusiveReasons.add("No call could show whether this happens: "
                         + finding.anomaly().title());
             }
         }
-        if (!broken.isEmpty()) {
-            return new Verdict(Verdict.Kind.INVALID, broken);
+        if (!invalidReasons.isEmpty()) {
+            return new Verdict(Verdict.Kind.INVALID, invalidReasons);
         }
-        if (conditions.problem() != null) {
-            doubts.add(conditions.problem());
+        if (conditions.injectionFailure() != null) {
+            inconclusiveReasons.add(conditions.injectionFailure());
         }
         for (FaultWindow fault : conditions.faults()) {
-            List<RecordedCall> within = history.calls().stream()
-                    .filter(call -> call.invoked() < fault.settledNanos() && call.returned() > fault.fromNanos())
+            List<RecordedCall> callsDuringFault = history.calls().stream()
+                    .filter(call ->
+                            call.invokedNanos() < fault.settledNanos() && call.returnedNanos() > fault.fromNanos())
                     .toList();
-            long concerned = within.stream()
+            long callsToShard = callsDuringFault.stream()
                     .filter(call -> history.placement()
-                            .mayHold(fault.shard(), history.key(call).slot(), call.invoked(), call.returned()))
+                            .mayOwn(fault.shard(), history.key(call).slot(), call.invokedNanos(), call.returnedNanos()))
                     .count();
-            int share = FaultLoop.CALLS_PER_FAULT / history.placement().shards();
-            if (within.size() < FaultLoop.CALLS_PER_FAULT) {
-                doubts.add("Only " + within.size() + " calls fell into the fault \"" + fault.text() + "\"; "
-                        + FaultLoop.CALLS_PER_FAULT + " are needed");
-            } else if (concerned < share) {
-                doubts.add("Only " + concerned + " calls of its shard fell into the fault \"" + fault.text() + "\"; "
-                        + share + " are needed");
+            int minCallsToShard =
+                    FaultLoop.MIN_CALLS_PER_FAULT / history.placement().shardCount();
+            if (callsDuringFault.size() < FaultLoop.MIN_CALLS_PER_FAULT) {
+                inconclusiveReasons.add("Only " + callsDuringFault.size() + " calls fell into the fault \""
+                        + fault.text() + "\"; " + FaultLoop.MIN_CALLS_PER_FAULT + " are needed");
+            } else if (callsToShard < minCallsToShard) {
+                inconclusiveReasons.add("Only " + callsToShard + " calls of its shard fell into the fault \""
+                        + fault.text() + "\"; " + minCallsToShard + " are needed");
             }
         }
-        if (conditions.behindAddress() && !wroteAfterTheFaults(history, conditions)) {
-            doubts.add("No write succeeded after the last fault, although the address led to the primary");
+        if (conditions.behindEndpoint() && !wroteAfterTheFaults(history, conditions)) {
+            inconclusiveReasons.add("No write succeeded after the last fault, although the address led to the primary");
         }
-        if (conditions.replicaWasUp() && readsByReplica == 0 && history.claims(Promise.REPLICA_READS)) {
-            doubts.add("No read was served by a replica, although one was up");
+        if (conditions.replicaWasUp() && readsByReplica == 0 && history.guarantees(Promise.REPLICA_READS)) {
+            inconclusiveReasons.add("No read was served by a replica, although one was up");
         }
-        for (Map.Entry<Key.Type, Long> missing : unread(history).entrySet()) {
-            doubts.add(missing.getValue() + " keys (" + missing.getKey() + ") could not be read after the last call");
+        for (Map.Entry<Key.Type, Long> missing : countUnreadableKeys(history).entrySet()) {
+            inconclusiveReasons.add(
+                    missing.getValue() + " keys (" + missing.getKey() + ") could not be read after the last call");
         }
-        return new Verdict(doubts.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, doubts);
+        return new Verdict(
+                inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);
     }
 
     /** A client that stays on a demoted primary still gets its reads answered, so the number of calls does not show it. */
     private static boolean wroteAfterTheFaults(ClientHistory history, Conditions conditions) {
-        long settled = conditions.faults().stream()
+        long lastRecoveryNanos = conditions.faults().stream()
                 .mapToLong(FaultWindow::settledNanos)
                 .max()
                 .orElse(0);
-        return history.calls().stream().anyMatch(call -> call.ok() && !call.op().isRead() && call.returned() > settled);
+        return history.calls().stream()
+                .anyMatch(call -> call.ok() && !call.op().isRead() && call.returnedNanos() > lastRecoveryNanos);
     }
 
-    private static Map<Key.Type, Long> unread(ClientHistory history) {
+    private static Map<Key.Type, Long> countUnreadableKeys(ClientHistory history) {
         return history.keys().stream()
-                .filter(key -> !history.finals().containsKey(key.id()))
+                .filter(key -> !history.finalValues().containsKey(key.id()))
                 .collect(Collectors.groupingBy(Key::type, Collectors.counting()));
     }
 
-    /** Whether a client may show this anomaly, because it has said that it does not keep these promises. */
-    static boolean isAllowed(Anomaly anomaly, Set<Promise> unkept) {
-        return (anomaly == Anomaly.ROLLBACK_NOT_REPORTED && unkept.contains(Promise.LOSSES_REPORTED))
-                || (anomaly == Anomaly.CONFIRMED_WRITE_LOST && unkept.contains(Promise.DURABLE_WRITES));
+    /** Whether the anomaly is permitted, because the client declared the corresponding guarantee unsupported. */
+    static boolean isAllowed(Anomaly anomaly, Set<Promise> unsupported) {
+        return (anomaly == Anomaly.ROLLBACK_NOT_REPORTED && unsupported.contains(Promise.LOSSES_REPORTED))
+                || (anomaly == Anomaly.CONFIRMED_WRITE_LOST && unsupported.contains(Promise.DURABLE_WRITES));
     }
 }

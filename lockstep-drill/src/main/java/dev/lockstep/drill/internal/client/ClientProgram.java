@@ -11,48 +11,51 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** What runs in the pod of a client drill: the usual clients. */
+/** The program that runs the clients of a drill inside a pod (a child JVM that a fault can freeze). */
 final class ClientProgram implements PodMain.Program<CallCount> {
 
-    /** @param endpoint the id of a {@link DrillEndpoint}; null if the URIs name the servers */
+    /**
+     * The connection and load settings that the drill sends to the pod.
+     *
+     * @param endpoint the id of a {@link DrillEndpoint}; null if the URIs name the servers
+     */
     record Setup(List<String> uris, @Nullable String endpoint, int threads, int rate, Duration timeout, long seed)
             implements Serializable {}
 
-    private volatile @Nullable Clients clients;
+    private volatile @Nullable InProcessClients clients;
     private volatile @Nullable NodeRoles roles;
 
     /** On Linux, {@link System#nanoTime} is the same in all processes, and goes on while one is frozen. */
-    private volatile long origin = System.nanoTime();
+    private volatile long originNanos = System.nanoTime();
 
-    /** Returns the keys of all clients. */
-    List<Key> connect(Setup setup, NodeRoles now) {
-        roles = now;
+    /** Connects the clients, and returns the keys that they use. */
+    List<Key> connect(Setup setup, NodeRoles currentRoles) {
+        roles = currentRoles;
         String endpoint = setup.endpoint();
-        Subject.Context context = new Subject.Context(
+        ClientAdapter.Context context = new ClientAdapter.Context(
                 setup.uris(),
                 endpoint == null ? null : new DrillEndpoint(endpoint),
                 setup.timeout(),
-                () -> System.nanoTime() - origin,
+                () -> System.nanoTime() - originNanos,
                 port -> Objects.requireNonNull(roles).primaryPorts().contains(port),
                 name -> Objects.requireNonNull(roles).shardNamed(name),
                 false);
         DrillSettings.Load load = new DrillSettings.Load(setup.threads(), setup.rate(), setup.timeout());
-        clients = new Clients(Clients.USUAL, context, load, setup.seed());
+        clients = new InProcessClients(InProcessClients.DEFAULT_CLIENTS, context, load, setup.seed());
         return clients().keys();
     }
 
-    /** The drill has seen the nodes change. */
-    void observe(NodeRoles now) {
-        roles = now;
+    void updateRoles(NodeRoles currentRoles) {
+        roles = currentRoles;
     }
 
-    /** As {@link ClientApplication#start}. */
-    void start(long from) {
-        origin = from;
-        clients().start(from);
+    /** Starts the workload. The drill's clock is zero at the given {@link System#nanoTime}. */
+    void start(long startNanos) {
+        originNanos = startNanos;
+        clients().start(startNanos);
     }
 
-    Clients clients() {
+    InProcessClients clients() {
         return Objects.requireNonNull(clients);
     }
 

@@ -1,8 +1,8 @@
 package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.drill.ClientResult;
-import dev.lockstep.drill.internal.faults.Placement;
 import dev.lockstep.drill.internal.faults.PrimaryChange;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import java.io.Serializable;
@@ -15,10 +15,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What one client did and reported in a drill. With what the servers hold at the end, it makes the history that is judged.
+ * The calls and loss reports of one client in a drill. Together with the final contents of the servers, they form the history that is
+ * checked.
  *
- * @param settings the client's settings that are not defaults, one line each
- * @param readsByReplica reads that a replica answered; -1 if they were not counted
+ * @param settings the client's non-default settings, one line each
+ * @param readsByReplica reads served by a replica; -1 if they were not counted
  */
 record ClientRecord(
         String name,
@@ -30,49 +31,59 @@ record ClientRecord(
         implements Serializable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientRecord.class);
 
-    /** @param owners the server that holds a slot now; null if none does */
-    ClientResult result(
+    /**
+     * Reads the final values from the servers, and checks the history.
+     *
+     * @param owners gives the server that owns a slot now, or null if none does
+     */
+    ClientResult evaluate(
             List<PrimaryChange> changes,
-            Placement placement,
+            SlotPlacement placement,
             IntFunction<@Nullable LocalServer> owners,
             ClientJudge.Conditions conditions) {
         ClientHistory history = new ClientHistory(
-                keys, calls, reports, changes, finals(owners), placement, ApplicationPauses.among(conditions.faults()));
+                keys,
+                calls,
+                reports,
+                changes,
+                readFinalValues(owners),
+                placement,
+                ApplicationPauses.fromFaults(conditions.faults()));
         return ClientJudge.judge(name, settings, history, conditions, readsByReplica);
     }
 
     /** Reads the final values from the primaries, bypassing clients and proxies. Keys that cannot be read are left out. */
-    private Map<Integer, long[]> finals(IntFunction<@Nullable LocalServer> owners) {
-        Map<Integer, long[]> finals = new HashMap<>();
+    private Map<Integer, long[]> readFinalValues(IntFunction<@Nullable LocalServer> owners) {
+        Map<Integer, long[]> valuesByKeyId = new HashMap<>();
         for (Key key : keys) {
             LocalServer owner = owners.apply(key.slot());
             if (owner != null) {
                 try {
-                    finals.put(key.id(), numbers(key, held(key, owner)));
+                    valuesByKeyId.put(key.id(), parseNumbers(key, readValue(key, owner)));
                 } catch (LocalRedisException e) {
                     LOG.warn("{} could not be read after the last call", key.name(), e);
                 }
             }
         }
-        return finals;
+        return valuesByKeyId;
     }
 
-    private static @Nullable Object held(Key key, LocalServer owner) {
+    private static @Nullable Object readValue(Key key, LocalServer owner) {
         return key.type() == Key.Type.LIST
                 ? owner.command("LRANGE", key.name(), "0", "-1")
                 : owner.command("GET", key.name());
     }
 
-    private static long[] numbers(Key key, @Nullable Object held) {
-        if (held instanceof List<?> elements) {
+    private static long[] parseNumbers(Key key, @Nullable Object reply) {
+        if (reply instanceof List<?> elements) {
             return elements.stream()
-                    .mapToLong(element -> WorkloadKeys.number(String.valueOf(element)))
+                    .mapToLong(element -> WorkloadKeys.parseNumber(String.valueOf(element)))
                     .toArray();
         }
-        String text = held == null ? null : held.toString();
+        String text = reply == null ? null : reply.toString();
         if (key.type() == Key.Type.REGISTER) {
-            return new long[] {WorkloadKeys.sequence(key, text)};
+            return new long[] {WorkloadKeys.parseSequence(key, text)};
         }
-        return new long[] {text == null ? 0 : WorkloadKeys.number(text)};
+        return new long[] {text == null ? 0 : WorkloadKeys.parseNumber(text)};
     }
 }

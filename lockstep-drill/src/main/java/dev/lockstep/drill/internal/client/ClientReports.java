@@ -6,43 +6,44 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a client reported besides the replies to its calls.
+ * The data losses that a client reported during a drill, and the guarantees that it supports.
  *
- * @param sessions the rollbacks that it reported to its sessions
- * @param lost how many acknowledged writes it reported as lost, by key name
- * @param emptied its reports that a shard may have lost even what all its replicas held
- * @param unconfirmed whether it reports durable writes that too few replicas hold
- * @param unkept the promises that it declined at its start, each with its reason
- * @param basicCallsOnly whether it used no staleness bound, near cache or durable write, whatever the workload asked for
+ * @param rollbacks the rollbacks (losses of data that a session had seen) that it reported to its sessions
+ * @param lostWritesByKey the number of acknowledged writes that it reported as lost, by key name
+ * @param emptiedShards its reports that a shard may have lost even fully replicated data
+ * @param reportsUnconfirmed whether it reports durable writes that too few replicas hold
+ * @param unsupportedPromises the guarantees that it declared unsupported at startup, each with its reason
+ * @param basicCallsOnly whether it used no staleness bound, near cache or durable write, whatever the workload requested
  */
 record ClientReports(
-        List<ReportedRollback> sessions,
-        Map<String, Long> lost,
-        List<Emptied> emptied,
-        boolean unconfirmed,
-        Map<Promise, String> unkept,
+        List<ReportedRollback> rollbacks,
+        Map<String, Long> lostWritesByKey,
+        List<ShardEmptied> emptiedShards,
+        boolean reportsUnconfirmed,
+        Map<Promise, String> unsupportedPromises,
         boolean basicCallsOnly)
         implements Serializable {
 
-    /** Of a client that reports nothing, but is judged on every feature. */
+    /** For a client that reports nothing, but is checked on every feature. */
     static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false, Map.of());
 
-    record Emptied(long at, int shard) implements Serializable {}
+    /** A report that a shard may have lost fully replicated data; {@code at} is in nanoseconds since the drill began. */
+    record ShardEmptied(long at, int shard) implements Serializable {}
 
-    /** Of a client that uses all features. */
+    /** For a client that uses all features. */
     ClientReports(
-            List<ReportedRollback> sessions,
-            Map<String, Long> lost,
-            List<Emptied> emptied,
-            boolean unconfirmed,
-            Map<Promise, String> unkept) {
-        this(sessions, lost, emptied, unconfirmed, unkept, false);
+            List<ReportedRollback> rollbacks,
+            Map<String, Long> lostWritesByKey,
+            List<ShardEmptied> emptiedShards,
+            boolean reportsUnconfirmed,
+            Map<Promise, String> unsupportedPromises) {
+        this(rollbacks, lostWritesByKey, emptiedShards, reportsUnconfirmed, unsupportedPromises, false);
     }
 
     ClientReports {
-        sessions = List.copyOf(sessions);
-        lost = Map.copyOf(lost);
-        emptied = List.copyOf(emptied);
-        unkept = Map.copyOf(unkept);
+        rollbacks = List.copyOf(rollbacks);
+        lostWritesByKey = Map.copyOf(lostWritesByKey);
+        emptiedShards = List.copyOf(emptiedShards);
+        unsupportedPromises = Map.copyOf(unsupportedPromises);
     }
 }

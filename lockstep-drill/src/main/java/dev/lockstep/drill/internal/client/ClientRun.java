@@ -11,30 +11,30 @@ import java.util.function.LongSupplier;
 
 /** Runs one client of a drill: starts its threads on its keys, and collects their history. */
 final class ClientRun implements AutoCloseable {
-    private final Subject subject;
+    private final ClientAdapter client;
     private final WorkloadKeys keyspace;
-    private final LongSupplier clock;
-    private final ActorLoop.Tally tally = new ActorLoop.Tally();
+    private final LongSupplier nanoClock;
+    private final ActorLoop.Counters counters = new ActorLoop.Counters();
     private final List<ActorLoop> workers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
 
-    ClientRun(Subject subject, DrillSettings.Load load, long seed, Subject.Context context) {
-        this.subject = subject;
-        this.clock = context.clock();
-        Crew crew = Crew.of(load.threads(), seed);
-        this.keyspace = new WorkloadKeys(subject.name(), crew.writers());
-        long period = 1_000_000_000L * load.threads() / load.rate();
-        for (Actor actor : crew.actors()) {
-            Workload workload = new Workload(actor, crew, keyspace, seed);
+    ClientRun(ClientAdapter client, DrillSettings.Load load, long seed, ClientAdapter.Context context) {
+        this.client = client;
+        this.nanoClock = context.nanoClock();
+        ActorGroup actors = ActorGroup.of(load.threads(), seed);
+        this.keyspace = new WorkloadKeys(client.name(), actors.writerCount());
+        long periodNanos = 1_000_000_000L * load.threads() / load.rate();
+        for (Actor actor : actors.actors()) {
+            Workload workload = new Workload(actor, actors, keyspace, seed);
             ActorLoop worker = new ActorLoop(
                     actor,
                     context.basicCallsOnly() ? workload::nextBasic : workload::next,
-                    subject,
-                    tally,
-                    clock,
-                    period);
+                    client,
+                    counters,
+                    nanoClock,
+                    periodNanos);
             workers.add(worker);
-            threads.add(Daemons.create("drill-" + subject.name() + "-" + actor.thread(), worker));
+            threads.add(Daemons.create("drill-" + client.name() + "-" + actor.thread(), worker));
         }
     }
 
@@ -47,38 +47,38 @@ final class ClientRun implements AutoCloseable {
      *
      * @throws IllegalStateException if one of them does not end, or a thread had ended too soon
      */
-    void stop(Duration within) throws InterruptedException {
+    void stop(Duration timeout) throws InterruptedException {
         workers.forEach(ActorLoop::stop);
         for (Thread thread : threads) {
-            thread.join(within.toMillis());
+            thread.join(timeout.toMillis());
             if (thread.isAlive()) {
-                throw new IllegalStateException("A call of " + subject.name() + " did not end within " + within
+                throw new IllegalStateException("A call of " + client.name() + " did not end within " + timeout
                         + ", although each is bound to its timeout. It waits at "
                         + List.of(thread.getStackTrace()));
             }
         }
         for (ActorLoop worker : workers) {
             if (worker.failure() != null) {
-                throw new IllegalStateException("A thread of " + subject.name() + " ended too soon", worker.failure());
+                throw new IllegalStateException("A thread of " + client.name() + " ended too soon", worker.failure());
             }
         }
     }
 
     CallCount count() {
         return new CallCount(
-                subject.name(),
-                tally.ok().sum(),
-                tally.failed().sum(),
-                tally.unconfirmed().sum(),
-                clock.getAsLong(),
-                Map.copyOf(tally.bySlot()));
+                client.name(),
+                counters.ok().sum(),
+                counters.failed().sum(),
+                counters.unconfirmed().sum(),
+                nanoClock.getAsLong(),
+                Map.copyOf(counters.bySlot()));
     }
 
-    ClientRecord record() {
+    ClientRecord toRecord() {
         List<RecordedCall> calls = new ArrayList<>();
         workers.forEach(worker -> calls.addAll(worker.calls()));
         return new ClientRecord(
-                subject.name(), subject.settings(), keys(), calls, subject.reports(), subject.readsByReplica());
+                client.name(), client.settings(), keys(), calls, client.reports(), client.readsByReplica());
     }
 
     /** The keys that this client uses. */
@@ -89,6 +89,6 @@ final class ClientRun implements AutoCloseable {
     @Override
     public void close() {
         workers.forEach(ActorLoop::stop);
-        subject.close();
+        client.close();
     }
 }

@@ -7,46 +7,52 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The acknowledged writes of every register in time order, to find what a read at a given time must see. */
+/**
+ * An index of the acknowledged writes to each register (a string key that one thread overwrites with increasing numbers), to find what a
+ * read at a given time must see.
+ */
 final class ConfirmedWrites {
     private final ClientHistory history;
-    private final LossWindows losses;
-    private final LateWrites late;
-    private final Map<Integer, List<RecordedCall>> byKey = new HashMap<>();
+    private final LossWindows lossWindows;
+    private final LateWrites lateWrites;
+    private final Map<Integer, List<RecordedCall>> writesByKeyId = new HashMap<>();
 
     ConfirmedWrites(ClientHistory history) {
         this.history = history;
-        this.losses = new LossWindows(history);
-        this.late = new LateWrites(history);
+        this.lossWindows = new LossWindows(history);
+        this.lateWrites = new LateWrites(history);
         for (RecordedCall call : history.calls()) {
             if (call.op() == Op.WRITE && call.ok()) {
-                byKey.computeIfAbsent(call.key(), key -> new ArrayList<>()).add(call);
+                writesByKeyId
+                        .computeIfAbsent(call.key(), key -> new ArrayList<>())
+                        .add(call);
             }
         }
         // One writer per key writes one value after the other, so this is also the order of values.
-        byKey.values().forEach(writes -> writes.sort(Comparator.comparingLong(RecordedCall::returned)));
+        writesByKeyId.values().forEach(writes -> writes.sort(Comparator.comparingLong(RecordedCall::returnedNanos)));
     }
 
     /**
-     * The newest write of the key that a read has missed: it was confirmed before {@code limit}, is newer than the value {@code read},
-     * and cannot have been lost or overwritten for a read that ends at {@code readEnds}. Null if there is none.
+     * Returns the newest write to the key that a read has missed, or null. Such a write was acknowledged before {@code cutoffNanos}, is
+     * newer than {@code valueRead}, and cannot have been lost in a failover or overwritten by a delayed write by {@code readEndNanos}.
      */
     @Nullable
-    RecordedCall missed(int key, long read, long limit, long readEnds) {
-        List<RecordedCall> writes = byKey.getOrDefault(key, List.of());
+    RecordedCall findMissedWrite(int key, long valueRead, long cutoffNanos, long readEndNanos) {
+        List<RecordedCall> writes = writesByKeyId.getOrDefault(key, List.of());
         int low = 0;
         int high = writes.size();
         while (low < high) {
             int middle = (low + high) >>> 1;
-            if (writes.get(middle).returned() < limit) {
+            if (writes.get(middle).returnedNanos() < cutoffNanos) {
                 low = middle + 1;
             } else {
                 high = middle;
             }
         }
         int slot = history.keys().get(key).slot();
-        for (int i = low - 1; i >= 0 && writes.get(i).value() > read; i--) {
-            if (!losses.mayBeLost(slot, writes.get(i).returned(), readEnds) && !late.mayReplace(read, writes.get(i))) {
+        for (int i = low - 1; i >= 0 && writes.get(i).value() > valueRead; i--) {
+            if (!lossWindows.mayBeLost(slot, writes.get(i).returnedNanos(), readEndNanos)
+                    && !lateWrites.mayReplace(valueRead, writes.get(i))) {
                 return writes.get(i);
             }
         }

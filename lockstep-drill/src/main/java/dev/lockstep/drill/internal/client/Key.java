@@ -1,6 +1,6 @@
 package dev.lockstep.drill.internal.client;
 
-import dev.lockstep.drill.internal.faults.Placement;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import java.io.Serializable;
 
 /**
@@ -8,7 +8,7 @@ import java.io.Serializable;
  *
  * @param id its number in the history, from 0
  * @param writer the thread that changes it
- * @param slot its slot in a cluster; {@link Placement} knows which shard owned the slot when
+ * @param slot its slot in a cluster; {@link SlotPlacement} knows which shard owned the slot when
  */
 record Key(int id, String name, Type type, int writer, int slot) implements Serializable {
 

@@ -2,14 +2,13 @@ package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.FaultWindow;
-import dev.lockstep.drill.Figures;
 import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Violation;
 import dev.lockstep.drill.internal.faults.FaultTable;
 import dev.lockstep.drill.internal.faults.FaultTable.Trait;
-import dev.lockstep.drill.internal.faults.Placement;
 import dev.lockstep.drill.internal.faults.PrimaryChange;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.topology.Promise;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,16 +16,16 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Checks that writes which replicas confirmed survive, and that the client reported every other acknowledged write that is gone.
+ * Checks that writes confirmed by replicas survive, and that the client reported every other acknowledged write that was lost.
  *
- * <p>A write that all replicas confirmed must survive every fault except one that empties the primary. A write that one replica
- * confirmed must survive if the primary's fault spared all replicas, because the most advanced replica then takes over.
+ * <p>A write that all replicas confirmed must survive every fault except one that empties the primary. A write that one replica confirmed
+ * must survive if no replica was affected by a fault, because the most advanced replica then takes over.
  *
- * <p>Lists and counters show losses: each element is pushed once, and each counter has one caller. Registers are overwritten, so they
- * show none. A client reports an emptied shard as a whole, and other losses by key. For each key, it must report as many writes as are
- * gone. It may report more if a failover cut through a batch ({@link Figures#toldThere}), but never without a failover.
+ * <p>Only lists and counters reveal losses: each element is pushed once, and each counter has one caller. A client reports an emptied shard
+ * as a whole, and other losses by key. For each key, it must report as many writes as were lost. It may report more if a failover split a
+ * batch, but never without a failover.
  *
- * <p>A client that has said that it cannot report losses need not report those of a failover. Any other loss still counts.
+ * <p>A client that does not guarantee loss reports need not report the losses of a failover. Any other loss still counts.
  */
 final class LossChecker implements Checker {
     private final List<FaultWindow> faults;
@@ -37,76 +36,77 @@ final class LossChecker implements Checker {
 
     @Override
     public List<Finding> check(ClientHistory history) {
-        List<Violation> broken = new ArrayList<>();
-        List<Violation> unreported = new ArrayList<>();
-        List<Violation> madeUp = new ArrayList<>();
-        LossWindows losses = new LossWindows(history);
-        boolean reports = history.claims(Promise.LOSSES_REPORTED);
-        Predicate<RecordedCall> excused =
-                write -> history.reportedEmptied(write) || (!reports && losses.fellIntoFailover(write));
-        long confirmed = 0;
-        long acknowledged = 0;
-        for (Acknowledged writes : Acknowledged.of(history)) {
+        List<Violation> confirmedLosses = new ArrayList<>();
+        List<Violation> unreportedLosses = new ArrayList<>();
+        List<Violation> falseReports = new ArrayList<>();
+        LossWindows lossWindows = new LossWindows(history);
+        boolean reportsLosses = history.guarantees(Promise.LOSSES_REPORTED);
+        Predicate<RecordedCall> needsNoReport = write ->
+                history.wasShardReportedEmptied(write) || (!reportsLosses && lossWindows.mayBeLostInFailover(write));
+        long confirmedCount = 0;
+        long acknowledgedCount = 0;
+        for (AcknowledgedWrites writes : AcknowledgedWrites.of(history)) {
             Key key = writes.key();
-            List<RecordedCall> gone = writes.gone();
-            for (RecordedCall write : gone) {
+            List<RecordedCall> lost = writes.lost();
+            for (RecordedCall write : lost) {
                 if ((write.op() == Op.APPEND_DURABLE || (write.op() == Op.APPEND_TO_ONE && mustSurvive(history, write)))
                         && faults.stream().noneMatch(fault -> history.mayBeEmptiedBy(fault, write))) {
-                    String whom = write.op() == Op.APPEND_DURABLE ? "all replicas" : "one replica";
-                    broken.add(new Violation(
+                    String confirmedBy = write.op() == Op.APPEND_DURABLE ? "all replicas" : "one replica";
+                    confirmedLosses.add(new Violation(
                             Anomaly.CONFIRMED_WRITE_LOST,
-                            write.returned(),
-                            "Element " + write.value() + " was confirmed by " + whom + " at "
-                                    + Words.at(write.returned()) + " and is not in " + key.name()));
+                            write.returnedNanos(),
+                            "Element " + write.value() + " was confirmed by " + confirmedBy + " at "
+                                    + Formats.timestamp(write.returnedNanos()) + " and is not in " + key.name()));
                 }
             }
-            long reported = history.reportedLost(key);
-            if (reported < mustReport(writes, excused)) {
-                unreported.add(new Violation(
+            long reportedCount = history.reportedLossCount(key);
+            if (reportedCount < requiredReportCount(writes, needsNoReport)) {
+                unreportedLosses.add(new Violation(
                         Anomaly.LOSS_NOT_REPORTED,
-                        gone.get(gone.size() - 1).returned(),
-                        "Of " + key.name() + " " + gone.size() + " acknowledged writes are gone, and " + reported
-                                + " were reported as lost" + (reports ? "" : "; no failover can have lost them all")));
+                        lost.get(lost.size() - 1).returnedNanos(),
+                        "Of " + key.name() + " " + lost.size() + " acknowledged writes are gone, and " + reportedCount
+                                + " were reported as lost"
+                                + (reportsLosses ? "" : "; no failover can have lost them all")));
             }
-            if (reported > gone.size() && history.changes().isEmpty()) {
-                madeUp.add(new Violation(
+            if (reportedCount > lost.size() && history.primaryChanges().isEmpty()) {
+                falseReports.add(new Violation(
                         Anomaly.LOSS_MADE_UP,
                         0,
-                        "Of " + key.name() + " " + reported + " writes were reported as lost, and " + gone.size()
+                        "Of " + key.name() + " " + reportedCount + " writes were reported as lost, and " + lost.size()
                                 + " are gone, while no primary was replaced"));
             }
-            acknowledged += writes.count();
-            confirmed += writes.all()
+            acknowledgedCount += writes.count();
+            confirmedCount += writes.all()
                     .filter(write -> write.op() == Op.APPEND_DURABLE || write.op() == Op.APPEND_TO_ONE)
                     .count();
         }
         return List.of(
-                new Finding(Anomaly.CONFIRMED_WRITE_LOST, confirmed, broken),
-                new Finding(Anomaly.LOSS_NOT_REPORTED, acknowledged, unreported),
-                new Finding(Anomaly.LOSS_MADE_UP, acknowledged, madeUp));
+                new Finding(Anomaly.CONFIRMED_WRITE_LOST, confirmedCount, confirmedLosses),
+                new Finding(Anomaly.LOSS_NOT_REPORTED, acknowledgedCount, unreportedLosses),
+                new Finding(Anomaly.LOSS_MADE_UP, acknowledgedCount, falseReports));
     }
 
     /** How many of the lost writes the client must have reported. For a counter, it is unknown which writes are the lost ones. */
-    private static long mustReport(Acknowledged writes, Predicate<RecordedCall> excused) {
+    private static long requiredReportCount(AcknowledgedWrites writes, Predicate<RecordedCall> needsNoReport) {
         if (writes.isList()) {
-            return writes.gone().stream().filter(excused.negate()).count();
+            return writes.lost().stream().filter(needsNoReport.negate()).count();
         }
-        return writes.gone().size() - writes.all().filter(excused).count();
+        return writes.lost().size() - writes.all().filter(needsNoReport).count();
     }
 
-    /** Whether no replica of its shard was struck between the write and the end of the next change of its primary. */
+    /** Whether no fault affected a replica of the write's shard between the write and the end of the next change of primary. */
     private boolean mustSurvive(ClientHistory history, RecordedCall write) {
         int slot = history.key(write).slot();
-        Placement placement = history.placement();
-        Optional<PrimaryChange> next = history.changes().stream()
-                .filter(change -> change.after() >= write.invoked()
-                        && placement.mayHold(change.shard(), slot, write.invoked(), change.after()))
+        SlotPlacement placement = history.placement();
+        Optional<PrimaryChange> nextChange = history.primaryChanges().stream()
+                .filter(change -> change.latestNanos() >= write.invokedNanos()
+                        && placement.mayOwn(change.shard(), slot, write.invokedNanos(), change.latestNanos()))
                 .findFirst();
-        long until = next.map(PrimaryChange::after).orElse(Long.MAX_VALUE);
+        long untilNanos = nextChange.map(PrimaryChange::latestNanos).orElse(Long.MAX_VALUE);
         return faults.stream()
                 .noneMatch(fault -> !FaultTable.of(fault.kind()).has(Trait.SPARES_REPLICAS)
-                        && fault.fromNanos() <= until
-                        && fault.settledNanos() >= write.invoked()
-                        && placement.mayHold(fault.shard(), slot, write.invoked(), until));
+                        && fault.fromNanos() <= untilNanos
+                        && fault.settledNanos() >= write.invokedNanos()
+                        && placement.mayOwn(fault.shard(), slot, write.invokedNanos(), untilNanos));
     }
 }

@@ -1,157 +1,174 @@
 package dev.lockstep.drill.internal.client;
 
-import dev.lockstep.drill.internal.faults.Placement;
 import dev.lockstep.drill.internal.faults.PrimaryChange;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The periods in which a failover may have lost acknowledged writes, as derived from the workload's lists.
+ * The periods of a drill in which a failover may have lost acknowledged writes, derived from which of the workload's list appends survived.
+ * Times are nanoseconds since the drill began.
  *
  * <p>Replication is asynchronous. A new primary holds a prefix of what its predecessor acknowledged, and no server reports where that
- * prefix ends. The appended elements show it. An element that survived proves that every write acknowledged before it was sent
- * survived too. The first surviving element after the failover proves that writes reach the new primary. Only a write between these
- * two proofs may be lost.
+ * prefix ends. The appended elements show it. An element that survived proves that every write acknowledged before it was sent survived
+ * too. The first surviving element after the failover proves that writes reach the new primary. Only a write between these two may be lost.
  *
- * <p>Each shard has its own windows, derived from the lists that it certainly held. A key whose slot moved to the shard counts as
- * written when it arrived, however old its value is.
+ * <p>Each shard has its own windows, derived from the lists that it certainly owned. A key whose slot moved to the shard counts as written
+ * when it arrived, however old its value is.
  */
 final class LossWindows {
     /* The old primary can acknowledge writes after the promotion, if it was frozen and thawed, or cut off from all but the client.
      * Those writes are lost too. Its reply may still be in transit when the new primary has answered another caller. A frozen
      * application reads no reply, so only the time in which it runs counts. */
-    private static final long MARGIN_NANOS = 250_000_000;
+    private static final long LATE_REPLY_MARGIN_NANOS = 250_000_000;
 
     /* A failover during a slot move may undo the move, or lose keys that had just arrived. The source may return with keys that had
      * left, and the target without keys that had come. Other nodes may not know yet of a move that ended less than this long before
      * the new primary was seen, which is about 2 s after the old one failed. */
-    private static final long GOSSIP_NANOS = 3_000_000_000L;
+    private static final long GOSSIP_DELAY_NANOS = 3_000_000_000L;
 
-    private record Window(PrimaryChange change, long from, long to) {}
+    private record Window(PrimaryChange change, long fromNanos, long toNanos) {}
 
     /**
-     * A primary came back from a restart with a new history, and served until a replica of its old history took over. What survived on
-     * that replica says nothing of what the restarted primary held.
+     * A primary that restarted with a new replication ID, and served until a replica with the old one took over. What survived on that
+     * replica does not show what the restarted primary held.
      */
-    private record Interlude(PrimaryChange restart, long ends) {}
+    private record InterimPrimary(PrimaryChange restart, long endNanos) {}
 
-    private final Placement placement;
-    private final List<Interlude> interludes = new ArrayList<>();
+    private final SlotPlacement placement;
+    private final List<InterimPrimary> interimPrimaries = new ArrayList<>();
     private final List<Window> windows = new ArrayList<>();
 
     LossWindows(ClientHistory history) {
         this.placement = history.placement();
-        List<PrimaryChange> changes = history.changes();
+        List<PrimaryChange> changes = history.primaryChanges();
         if (changes.isEmpty()) {
             return;
         }
         List<RecordedCall> survived = new ArrayList<>();
         List<RecordedCall> lost = new ArrayList<>();
-        for (Acknowledged writes : Acknowledged.of(history)) {
-            writes.there().stream().filter(write -> write.op() == Op.APPEND).forEach(survived::add);
-            writes.gone().stream().filter(write -> write.op() == Op.APPEND).forEach(lost::add);
+        for (AcknowledgedWrites writes : AcknowledgedWrites.of(history)) {
+            writes.survived().stream().filter(write -> write.op() == Op.APPEND).forEach(survived::add);
+            writes.lost().stream().filter(write -> write.op() == Op.APPEND).forEach(lost::add);
         }
         for (int i = 0; i < changes.size(); i++) {
             PrimaryChange change = changes.get(i);
-            if (change.from().equals(change.to())) {
+            if (change.oldPrimary().equals(change.newPrimary())) {
                 changes.subList(i + 1, changes.size()).stream()
-                        .filter(next ->
-                                next.shard() == change.shard() && !next.to().equals(change.to()))
+                        .filter(next -> next.shard() == change.shard()
+                                && !next.newPrimary().equals(change.newPrimary()))
                         .findFirst()
-                        .ifPresent(next -> interludes.add(
-                                new Interlude(change, history.pauses().afterRunning(next.after(), MARGIN_NANOS))));
+                        .ifPresent(next -> interimPrimaries.add(new InterimPrimary(
+                                change,
+                                history.pauses().nanosAfterRunningFor(next.latestNanos(), LATE_REPLY_MARGIN_NANOS))));
             }
-            long nextBegins = nextChangeOf(change.shard(), changes, i + 1);
-            long from = Long.MIN_VALUE;
+            long nextChangeNanos = nextChangeNanos(change.shard(), changes, i + 1);
+            // The window opens with the last append before the change that survived.
+            long fromNanos = Long.MIN_VALUE;
             for (RecordedCall append : survived) {
-                if (append.returned() <= change.before()
-                        && placement.surelyHolds(
-                                change.shard(), history.key(append).slot(), append.invoked(), change.before())) {
-                    from = Math.max(from, append.invoked());
+                if (append.returnedNanos() <= change.earliestNanos()
+                        && placement.certainlyOwns(
+                                change.shard(),
+                                history.key(append).slot(),
+                                append.invokedNanos(),
+                                change.earliestNanos())) {
+                    fromNanos = Math.max(fromNanos, append.invokedNanos());
                 }
             }
-            long to = change.after();
+            // It extends to the last lost append, and then to the first one after it that survived.
+            long toNanos = change.latestNanos();
             for (RecordedCall append : lost) {
-                if (append.returned() <= nextBegins
-                        && placement.mayHold(
-                                change.shard(), history.key(append).slot(), append.invoked(), append.returned())) {
-                    to = Math.max(to, append.returned());
+                if (append.returnedNanos() <= nextChangeNanos
+                        && placement.mayOwn(
+                                change.shard(),
+                                history.key(append).slot(),
+                                append.invokedNanos(),
+                                append.returnedNanos())) {
+                    toNanos = Math.max(toNanos, append.returnedNanos());
                 }
             }
-            long proven = nextBegins;
+            long firstSurvivorNanos = nextChangeNanos;
             for (RecordedCall append : survived) {
-                if (append.invoked() > to
-                        && placement.surelyHolds(
-                                change.shard(), history.key(append).slot(), append.invoked(), append.returned())) {
-                    proven = Math.min(proven, append.returned());
+                if (append.invokedNanos() > toNanos
+                        && placement.certainlyOwns(
+                                change.shard(),
+                                history.key(append).slot(),
+                                append.invokedNanos(),
+                                append.returnedNanos())) {
+                    firstSurvivorNanos = Math.min(firstSurvivorNanos, append.returnedNanos());
                 }
             }
-            long delivered = history.pauses().afterRunning(to, MARGIN_NANOS);
-            windows.add(new Window(change, from, Math.max(proven, delivered)));
+            long lastReplyNanos = history.pauses().nanosAfterRunningFor(toNanos, LATE_REPLY_MARGIN_NANOS);
+            windows.add(new Window(change, fromNanos, Math.max(firstSurvivorNanos, lastReplyNanos)));
         }
     }
 
-    private static long nextChangeOf(int shard, List<PrimaryChange> changes, int from) {
-        for (int i = from; i < changes.size(); i++) {
+    private static long nextChangeNanos(int shard, List<PrimaryChange> changes, int startIndex) {
+        for (int i = startIndex; i < changes.size(); i++) {
             if (changes.get(i).shard() == shard) {
-                return changes.get(i).before();
+                return changes.get(i).earliestNanos();
             }
         }
         return Long.MAX_VALUE;
     }
 
-    /** Whether a write to this slot that was present at {@code confirmed} may be gone for a read that ends at {@code readEnds}. */
-    boolean mayBeLost(int slot, long confirmed, long readEnds) {
+    /** Whether a write to this slot that was present at {@code confirmedNanos} may be gone for a read that ends at {@code readEndNanos}. */
+    boolean mayBeLost(int slot, long confirmedNanos, long readEndNanos) {
         for (Window window : windows) {
             PrimaryChange change = window.change;
-            if (change.before() <= readEnds
-                    && confirmed <= window.to
-                    && placement.mayHold(change.shard(), slot, Math.max(confirmed, change.before()), window.to)
-                    && window.from < Math.max(confirmed, placement.arrival(change.shard(), slot, window.to))) {
+            if (change.earliestNanos() <= readEndNanos
+                    && confirmedNanos <= window.toNanos
+                    && placement.mayOwn(
+                            change.shard(), slot, Math.max(confirmedNanos, change.earliestNanos()), window.toNanos)
+                    && window.fromNanos
+                            < Math.max(
+                                    confirmedNanos, placement.lastArrivalNanos(change.shard(), slot, window.toNanos))) {
                 return true;
             }
         }
-        for (Interlude interlude : interludes) {
-            PrimaryChange restart = interlude.restart;
-            if (confirmed <= restart.after()
-                    && restart.before() <= readEnds
-                    && readEnds <= interlude.ends
-                    && placement.mayHold(restart.shard(), slot, restart.before(), readEnds)) {
+        for (InterimPrimary interim : interimPrimaries) {
+            PrimaryChange restart = interim.restart;
+            if (confirmedNanos <= restart.latestNanos()
+                    && restart.earliestNanos() <= readEndNanos
+                    && readEndNanos <= interim.endNanos
+                    && placement.mayOwn(restart.shard(), slot, restart.earliestNanos(), readEndNanos)) {
                 return true;
             }
         }
-        return mayBeUndone(slot, confirmed, readEnds);
+        return mayBeLostInSlotMove(slot, confirmedNanos, readEndNanos);
     }
 
     /**
      * Whether a failover can have lost this acknowledged write: nothing that survived was sent after it, and the old primary could
      * still take it. For a shard whose slots do not move.
      */
-    boolean fellIntoFailover(RecordedCall write) {
+    boolean mayBeLostInFailover(RecordedCall write) {
         return windows.stream()
-                .anyMatch(window -> window.from < write.returned() && write.invoked() <= window.change.over());
+                .anyMatch(window -> window.fromNanos < write.returnedNanos()
+                        && write.invokedNanos() <= window.change.stepDownNanos());
     }
 
-    /** By when every node has heard that the move is over. */
-    private static long knownToAll(Placement.Move move) {
-        return move.ended() == Long.MAX_VALUE ? move.ended() : move.ended() + GOSSIP_NANOS;
+    /** The time by which every node knows that the move has completed. */
+    private static long propagatedNanos(SlotPlacement.Move move) {
+        return move.endNanos() == Long.MAX_VALUE ? move.endNanos() : move.endNanos() + GOSSIP_DELAY_NANOS;
     }
 
     /**
      * Whether the write may be lost because a failover in one of two shards interrupted the move of its slot between them. No server
      * reports such a loss, so no client can.
      */
-    boolean mayBeUndone(int slot, long confirmed, long readEnds) {
-        for (Placement.Move move : placement.moves()) {
-            if (move.slots().contains(slot) && move.began() <= readEnds) {
+    boolean mayBeLostInSlotMove(int slot, long confirmedNanos, long readEndNanos) {
+        for (SlotPlacement.Move move : placement.moves()) {
+            if (move.slots().contains(slot) && move.startNanos() <= readEndNanos) {
                 for (Window window : windows) {
                     PrimaryChange change = window.change;
-                    boolean concerned = change.shard() == move.from() || change.shard() == move.to();
-                    boolean overlaps = change.after() >= move.began() && change.before() <= knownToAll(move);
-                    if (concerned
+                    boolean involvesShard = change.shard() == move.fromShard() || change.shard() == move.toShard();
+                    boolean overlaps = change.latestNanos() >= move.startNanos()
+                            && change.earliestNanos() <= propagatedNanos(move);
+                    if (involvesShard
                             && overlaps
-                            && change.before() <= readEnds
-                            && confirmed <= Math.max(window.to, move.ended())) {
+                            && change.earliestNanos() <= readEndNanos
+                            && confirmedNanos <= Math.max(window.toNanos, move.endNanos())) {
                         return true;
                     }
                 }

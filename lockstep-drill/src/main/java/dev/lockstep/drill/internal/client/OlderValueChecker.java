@@ -3,7 +3,7 @@ package dev.lockstep.drill.internal.client;
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Violation;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -18,37 +18,41 @@ final class OlderValueChecker implements Checker {
     public List<Finding> check(ClientHistory history) {
         ConfirmedWrites confirmed = new ConfirmedWrites(history);
         List<Violation> violations = new ArrayList<>();
-        long judged = 0;
+        long checkedCount = 0;
         for (RecordedCall read : history.calls()) {
             if (read.op() != Op.READ_PRIMARY || !read.ok() || read.value() == RecordedCall.FOREIGN) {
                 continue;
             }
-            judged++;
-            RecordedCall due = confirmed.missed(read.key(), read.value(), read.invoked(), read.returned());
-            if (due != null) {
-                violations.add(violation(read.returned(), read.describe(history.key(read)), due));
+            checkedCount++;
+            RecordedCall missedWrite =
+                    confirmed.findMissedWrite(read.key(), read.value(), read.invokedNanos(), read.returnedNanos());
+            if (missedWrite != null) {
+                violations.add(violation(read.returnedNanos(), read.describe(history.key(read)), missedWrite));
             }
         }
         for (Key key : history.keys()) {
-            long[] held = history.finals().get(key.id());
-            if (key.type() != Key.Type.REGISTER || held == null || held[0] == RecordedCall.FOREIGN) {
+            long[] finalValues = history.finalValues().get(key.id());
+            if (key.type() != Key.Type.REGISTER || finalValues == null || finalValues[0] == RecordedCall.FOREIGN) {
                 continue;
             }
-            judged++;
-            RecordedCall due = confirmed.missed(key.id(), held[0], Long.MAX_VALUE, Long.MAX_VALUE);
-            if (due != null) {
+            checkedCount++;
+            RecordedCall missedWrite =
+                    confirmed.findMissedWrite(key.id(), finalValues[0], Long.MAX_VALUE, Long.MAX_VALUE);
+            if (missedWrite != null) {
                 violations.add(violation(
-                        due.returned(), "After the last call the primary held " + held[0] + " in " + key.name(), due));
+                        missedWrite.returnedNanos(),
+                        "After the last call the primary held " + finalValues[0] + " in " + key.name(),
+                        missedWrite));
             }
         }
-        return List.of(new Finding(Anomaly.OLDER_VALUE_RETURNED, judged, violations));
+        return List.of(new Finding(Anomaly.OLDER_VALUE_RETURNED, checkedCount, violations));
     }
 
-    private static Violation violation(long at, String seen, RecordedCall due) {
+    private static Violation violation(long atNanos, String observation, RecordedCall missedWrite) {
         return new Violation(
                 Anomaly.OLDER_VALUE_RETURNED,
-                at,
-                seen + ", although " + due.value() + " was confirmed at " + Words.at(due.returned())
-                        + " and no failover can have lost it");
+                atNanos,
+                observation + ", although " + missedWrite.value() + " was confirmed at "
+                        + Formats.timestamp(missedWrite.returnedNanos()) + " and no failover can have lost it");
     }
 }

@@ -1,35 +1,38 @@
 package dev.lockstep.drill.internal.client;
 
-/** What one call of the workload does. */
+/**
+ * The operation of one call in the client drill's workload. A <em>register</em> is a string key that a single thread overwrites with
+ * increasing sequence numbers.
+ */
 enum Op {
     /** SET of a register to the next value of its single writer. */
     WRITE,
     /** GET of a register from the primary. */
     READ_PRIMARY,
-    /** GET of a register from whichever copy is fresh enough for the session. */
+    /** GET of a register from any node that is fresh enough for the session. */
     READ_SESSION,
     /** GET of a register, preferably from a replica that is fresh enough for the session. */
     READ_REPLICA,
     /** GET of a register that may be older than the newest value, but by no more than the caller's bound. */
     READ_BOUNDED,
-    /** What a near cache over a session's view gives for a register. */
+    /** A read of a register through a near cache, with session consistency. */
     READ_NEAR,
-    /** What a near cache gives for a register over a view that is bounded as READ_BOUNDED is. */
+    /** A read of a register through a near cache, with the staleness bound of READ_BOUNDED. */
     READ_NEAR_BOUNDED,
     /** INCR of a counter that has one caller. */
     INCREMENT,
     /** RPUSH of an element that is pushed once, to a list that has one caller. */
     APPEND,
-    /** The same to another such list, which returns only once all replicas of the shard hold the element. */
+    /** Like APPEND, on a separate list, but returns only once all replicas of the shard hold the element. */
     APPEND_DURABLE,
-    /** The same to another such list, which returns once one replica holds the element. */
+    /** Like APPEND, on a separate list, but returns only once one replica holds the element. */
     APPEND_TO_ONE;
 
     boolean isAppend() {
         return this == APPEND || this == APPEND_DURABLE || this == APPEND_TO_ONE;
     }
 
-    /** Whether all clients do the same work for it. A control neither waits for replicas nor has a near cache. */
+    /** Whether all clients do the same work for it. Plain Lettuce neither waits for replicas nor has a near cache. */
     boolean isComparable() {
         return this != APPEND_DURABLE && this != APPEND_TO_ONE && this != READ_NEAR && this != READ_NEAR_BOUNDED;
     }

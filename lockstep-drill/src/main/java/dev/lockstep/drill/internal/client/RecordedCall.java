@@ -1,25 +1,34 @@
 package dev.lockstep.drill.internal.client;
 
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import java.io.Serializable;
 
 /**
- * One call of the workload, from its invocation to its end. Times are nanoseconds since the drill began.
+ * One call of a drill's workload, from its invocation to its end. Times are nanoseconds since the drill began.
  *
+ * @param actor the calling thread
  * @param key the {@link Key#id()}
- * @param value what was written or appended, or what was read or counted: a sequence number. A register that does not
- *     exist reads as 0; {@link #FOREIGN} stands for a value that this workload cannot have written. Without meaning for
- *     a read or an increment that failed
- * @param began before {@code invoked} if the caller first waited for a token
+ * @param value the sequence number that was written, appended or read, or the result of an increment. A missing key reads as 0;
+ *     {@link #FOREIGN} stands for a value that this workload cannot have written. Meaningless for a failed read or increment
+ * @param invokedNanos when the command was issued
+ * @param returnedNanos when the call ended
+ * @param beganNanos earlier than {@code invoked} if the caller first waited for a session token, otherwise equal to it
  */
 record RecordedCall(
-        Actor actor, Op op, int key, long value, long invoked, long returned, CallOutcome outcome, long began)
+        Actor actor,
+        Op op,
+        int key,
+        long value,
+        long invokedNanos,
+        long returnedNanos,
+        CallOutcome outcome,
+        long beganNanos)
         implements Serializable {
 
     static final long FOREIGN = -1;
 
-    RecordedCall(Actor actor, Op op, int key, long value, long invoked, long returned, CallOutcome outcome) {
-        this(actor, op, key, value, invoked, returned, outcome, invoked);
+    RecordedCall(Actor actor, Op op, int key, long value, long invokedNanos, long returnedNanos, CallOutcome outcome) {
+        this(actor, op, key, value, invokedNanos, returnedNanos, outcome, invokedNanos);
     }
 
     boolean ok() {
@@ -28,7 +37,7 @@ record RecordedCall(
 
     /** Describes this read: its thread or session, value, route and time. */
     String describe(Key key) {
-        String how = switch (op) {
+        String route = switch (op) {
             case READ_PRIMARY -> " from the primary";
             case READ_REPLICA -> " by replica()";
             case READ_SESSION -> " by session()";
@@ -37,7 +46,8 @@ record RecordedCall(
             case READ_NEAR_BOUNDED -> " from the near cache bounded to " + actor.boundNanos() / 1_000_000 + " ms";
             default -> "";
         };
-        String what = value == 0 ? "nothing" : String.valueOf(value);
-        return actor.label() + " read " + what + how + " in " + key.name() + " at " + Words.at(returned);
+        String valueText = value == 0 ? "nothing" : String.valueOf(value);
+        return actor.label() + " read " + valueText + route + " in " + key.name() + " at "
+                + Formats.timestamp(returnedNanos);
     }
 }

@@ -3,8 +3,9 @@ package dev.lockstep.drill.internal.client;
 import java.io.Serializable;
 
 /**
- * A client's report to a session that writes which the session had seen are gone.
+ * A client's report to a session that writes which the session had seen were lost.
  *
- * @param session the session that got the report, or {@link Actor#SHARED}
+ * @param atNanos the time of the report, in nanoseconds since the drill began
+ * @param session the number of the session that got the report, or {@link Actor#SHARED}
  */
-record ReportedRollback(long at, int session, int shard) implements Serializable {}
+record ReportedRollback(long atNanos, int session, int shard) implements Serializable {}

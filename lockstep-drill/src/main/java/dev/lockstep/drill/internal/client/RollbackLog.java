@@ -5,46 +5,47 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records which actor's session got a rollback report, and when. An actor that hands its session over has several sessions in turn,
- * and a report to an ended one does not count. Sessions are compared by identity. Thread-safe.
+ * Attributes rollback reports (notices that data which a session had seen was lost) to actors, the threads of a drill's workload. An actor
+ * may use several sessions in turn, and a report to one that it no longer uses does not count. Sessions are compared by identity.
+ * Thread-safe.
  */
 final class RollbackLog {
-    private record Notice(@Nullable Object session, int shard, long at) {}
+    private record Notice(@Nullable Object session, int shard, long atNanos) {}
 
-    private record Ownership(Object session, int actor, long from, long until) {}
+    private record Ownership(Object session, int actor, long fromNanos, long untilNanos) {}
 
     private final List<Notice> notices = new ArrayList<>();
     private final List<Ownership> ownerships = new ArrayList<>();
 
-    /** Records a report to a session. Null stands for the session of the shared views. */
-    synchronized void reported(@Nullable Object session, int shard, long at) {
-        notices.add(new Notice(session, shard, at));
+    /** Records a report to a session. Null stands for the client's shared default session. */
+    synchronized void onRollback(@Nullable Object session, int shard, long atNanos) {
+        notices.add(new Notice(session, shard, atNanos));
     }
 
-    synchronized void began(Object session, int actor, long from) {
-        ownerships.add(new Ownership(session, actor, from, Long.MAX_VALUE));
+    synchronized void onSessionStarted(Object session, int actor, long fromNanos) {
+        ownerships.add(new Ownership(session, actor, fromNanos, Long.MAX_VALUE));
     }
 
-    synchronized void ended(Object session, long until) {
+    synchronized void onSessionEnded(Object session, long untilNanos) {
         ownerships.replaceAll(ownership -> ownership.session == session
-                ? new Ownership(session, ownership.actor, ownership.from, until)
+                ? new Ownership(session, ownership.actor, ownership.fromNanos, untilNanos)
                 : ownership);
     }
 
-    synchronized List<ReportedRollback> all() {
-        List<ReportedRollback> all = new ArrayList<>();
+    synchronized List<ReportedRollback> rollbacks() {
+        List<ReportedRollback> rollbacks = new ArrayList<>();
         for (Notice notice : notices) {
             if (notice.session == null) {
-                all.add(new ReportedRollback(notice.at, Actor.SHARED, notice.shard));
+                rollbacks.add(new ReportedRollback(notice.atNanos, Actor.SHARED, notice.shard));
             }
             for (Ownership ownership : ownerships) {
                 if (ownership.session == notice.session
-                        && ownership.from <= notice.at
-                        && notice.at <= ownership.until) {
-                    all.add(new ReportedRollback(notice.at, ownership.actor, notice.shard));
+                        && ownership.fromNanos <= notice.atNanos
+                        && notice.atNanos <= ownership.untilNanos) {
+                    rollbacks.add(new ReportedRollback(notice.atNanos, ownership.actor, notice.shard));
                 }
             }
         }
-        return all;
+        return rollbacks;
     }
 }

@@ -6,7 +6,10 @@ import dev.lockstep.drill.Violation;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Checks that a bounded read, also from a near cache, sees every write that was confirmed more than its bound before it began. */
+/**
+ * Checks bounded staleness: a read, including one from a near cache, must see every write that was acknowledged more than the staleness
+ * bound before the read began.
+ */
 final class StalenessChecker implements Checker {
 
     @Override
@@ -19,22 +22,24 @@ final class StalenessChecker implements Checker {
 
     private static Finding check(ClientHistory history, ConfirmedWrites confirmed, Op op, Anomaly anomaly) {
         List<Violation> violations = new ArrayList<>();
-        long judged = 0;
+        long checkedCount = 0;
         for (RecordedCall read : history.calls()) {
             if (read.op() != op || !read.ok() || read.value() == RecordedCall.FOREIGN) {
                 continue;
             }
-            judged++;
-            long limit = read.invoked() - read.actor().boundNanos();
-            RecordedCall due = confirmed.missed(read.key(), read.value(), limit, read.returned());
-            if (due != null) {
+            checkedCount++;
+            long cutoffNanos = read.invokedNanos() - read.actor().boundNanos();
+            RecordedCall missedWrite =
+                    confirmed.findMissedWrite(read.key(), read.value(), cutoffNanos, read.returnedNanos());
+            if (missedWrite != null) {
                 violations.add(new Violation(
                         anomaly,
-                        read.returned(),
-                        read.describe(history.key(read)) + ", although " + due.value() + " was confirmed "
-                                + (read.invoked() - due.returned()) / 1_000_000 + " ms before the read began"));
+                        read.returnedNanos(),
+                        read.describe(history.key(read)) + ", although " + missedWrite.value() + " was confirmed "
+                                + (read.invokedNanos() - missedWrite.returnedNanos()) / 1_000_000
+                                + " ms before the read began"));
             }
         }
-        return new Finding(anomaly, judged, violations);
+        return new Finding(anomaly, checkedCount, violations);
     }
 }

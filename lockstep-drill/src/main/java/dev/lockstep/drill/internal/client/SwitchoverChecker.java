@@ -5,13 +5,13 @@ import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Violation;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Checks that a switchover loses no acknowledged write, durable or not. It judges the appends that returned while the shard had no
- * other fault. A pause of the application is no fault of the shard.
+ * Checks that a switchover (a planned change of primary) loses no acknowledged write, durable or not. It checks the list appends that
+ * returned while the shard had no other fault. A pause of the application does not count as such a fault.
  */
 final class SwitchoverChecker implements Checker {
     private final List<FaultWindow> faults;
@@ -23,61 +23,65 @@ final class SwitchoverChecker implements Checker {
     /** Returns no finding if no switchover could be judged. */
     @Override
     public List<Finding> check(ClientHistory history) {
-        List<FaultWindow> planned = faults.stream()
-                .filter(fault -> fault.kind() == FaultKind.SWITCHOVER && isAlone(fault))
+        List<FaultWindow> switchovers = faults.stream()
+                .filter(fault -> fault.kind() == FaultKind.SWITCHOVER && overlapsNoOtherFault(fault))
                 .toList();
-        if (planned.isEmpty()) {
+        if (switchovers.isEmpty()) {
             return List.of();
         }
-        List<Acknowledged> lists =
-                Acknowledged.of(history).stream().filter(Acknowledged::isList).toList();
-        long judged = 0;
+        List<AcknowledgedWrites> lists = AcknowledgedWrites.of(history).stream()
+                .filter(AcknowledgedWrites::isList)
+                .toList();
+        long checkedCount = 0;
         List<Violation> violations = new ArrayList<>();
-        for (FaultWindow switchover : planned) {
-            for (Acknowledged appends : lists) {
-                List<RecordedCall> gone = within(switchover, appends.gone(), history).stream()
-                        .filter(append -> faults.stream().noneMatch(it -> history.mayBeEmptiedBy(it, append)))
+        for (FaultWindow switchover : switchovers) {
+            for (AcknowledgedWrites appends : lists) {
+                List<RecordedCall> lost = appendsDuring(switchover, appends.lost(), history).stream()
+                        .filter(append -> faults.stream().noneMatch(fault -> history.mayBeEmptiedBy(fault, append)))
                         .toList();
-                judged += gone.size()
-                        + within(switchover, appends.there(), history).size();
-                gone.forEach(append -> violations.add(violation(append, switchover, appends.key())));
+                checkedCount += lost.size()
+                        + appendsDuring(switchover, appends.survived(), history).size();
+                lost.forEach(append -> violations.add(violation(append, switchover, appends.key())));
             }
         }
-        return judged == 0 ? List.of() : List.of(new Finding(Anomaly.LOST_IN_SWITCHOVER, judged, violations));
+        return checkedCount == 0
+                ? List.of()
+                : List.of(new Finding(Anomaly.LOST_IN_SWITCHOVER, checkedCount, violations));
     }
 
     /** The appends that returned during the switchover, or would have but for a pause, and that certainly went to its shard. */
-    private static List<RecordedCall> within(
+    private static List<RecordedCall> appendsDuring(
             FaultWindow switchover, List<RecordedCall> appends, ClientHistory history) {
         return appends.stream()
-                .filter(append -> append.returned() >= switchover.fromNanos()
-                        && (append.returned() <= switchover.healedNanos() || wasFrozenIn(switchover, append, history))
+                .filter(append -> append.returnedNanos() >= switchover.fromNanos()
+                        && (append.returnedNanos() <= switchover.healedNanos()
+                                || wasFrozenDuring(switchover, append, history))
                         && history.placement()
-                                .surelyHolds(
+                                .certainlyOwns(
                                         switchover.shard(),
                                         history.key(append).slot(),
-                                        append.invoked(),
+                                        append.invokedNanos(),
                                         switchover.settledNanos()))
                 .toList();
     }
 
-    private static boolean wasFrozenIn(FaultWindow switchover, RecordedCall append, ClientHistory history) {
-        return append.returned() <= switchover.settledNanos()
+    private static boolean wasFrozenDuring(FaultWindow switchover, RecordedCall append, ClientHistory history) {
+        return append.returnedNanos() <= switchover.settledNanos()
                 && history.pauses().windows().stream()
                         .anyMatch(pause -> pause.fromNanos() <= switchover.healedNanos()
-                                && append.invoked() < pause.healedNanos()
-                                && append.returned() > pause.fromNanos());
+                                && append.invokedNanos() < pause.healedNanos()
+                                && append.returnedNanos() > pause.fromNanos());
     }
 
     private static Violation violation(RecordedCall append, FaultWindow switchover, Key key) {
         return new Violation(
                 Anomaly.LOST_IN_SWITCHOVER,
-                append.returned(),
-                "Element " + append.value() + " was acknowledged at " + Words.at(append.returned())
+                append.returnedNanos(),
+                "Element " + append.value() + " was acknowledged at " + Formats.timestamp(append.returnedNanos())
                         + ", in the switchover to " + switchover.target() + ", and is not in " + key.name());
     }
 
-    private boolean isAlone(FaultWindow switchover) {
+    private boolean overlapsNoOtherFault(FaultWindow switchover) {
         return faults.stream()
                 .noneMatch(other -> !other.equals(switchover)
                         && other.kind() != FaultKind.PAUSE_APP

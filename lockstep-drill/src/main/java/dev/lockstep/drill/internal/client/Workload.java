@@ -2,84 +2,93 @@ package dev.lockstep.drill.internal.client;
 
 import java.util.SplittableRandom;
 
-/** Chooses each call of one actor, from a seed alone. Not thread-safe. */
+/**
+ * Generates the calls of one actor (workload thread) deterministically from a seed. Most calls use <em>registers</em>: string keys that a
+ * single actor overwrites with increasing sequence numbers. Not thread-safe.
+ */
 final class Workload {
     private final Actor actor;
-    private final Crew crew;
+    private final ActorGroup actors;
     private final WorkloadKeys keyspace;
     private final SplittableRandom random;
-    private final long[] written = new long[WorkloadKeys.REGISTERS];
+    private final long[] sequenceByRegister = new long[WorkloadKeys.REGISTERS_PER_WRITER];
     private long appended;
     private long appendedDurably;
     private long appendedToOne;
-    private int last;
+    private int lastWrittenRegister;
 
     /**
-     * @param value for a write or an append what to write; 0 otherwise
-     * @param handOver whether the session is to be handed over before the call
+     * The next call to make.
+     *
+     * @param value the value to write or append; 0 for other operations
+     * @param handOver whether to continue in a new session, created from the current one's token, before the call
      */
-    record Next(Op op, Key key, long value, boolean handOver) {}
+    record PlannedCall(Op op, Key key, long value, boolean handOver) {}
 
-    Workload(Actor actor, Crew crew, WorkloadKeys keyspace, long seed) {
+    Workload(Actor actor, ActorGroup actors, WorkloadKeys keyspace, long seed) {
         this.actor = actor;
-        this.crew = crew;
+        this.actors = actors;
         this.keyspace = keyspace;
         this.random = new SplittableRandom(seed * 31 + actor.thread());
     }
 
-    Next next() {
+    PlannedCall next() {
         if (actor.boundNanos() > 0) {
             return read(random.nextBoolean() ? Op.READ_BOUNDED : Op.READ_NEAR_BOUNDED, anyRegister());
         }
-        int dice = random.nextInt(100);
-        if (!crew.writes(actor)) {
-            return read(dice < 50 ? Op.READ_REPLICA : dice < 75 ? Op.READ_SESSION : Op.READ_NEAR, anyRegister());
+        int roll = random.nextInt(100);
+        if (!actors.isWriter(actor)) {
+            return read(roll < 50 ? Op.READ_REPLICA : roll < 75 ? Op.READ_SESSION : Op.READ_NEAR, anyRegister());
         }
-        int me = actor.thread();
-        if (dice < 26) {
-            last = random.nextInt(WorkloadKeys.REGISTERS);
-            return new Next(Op.WRITE, keyspace.register(me, last), ++written[last], random.nextInt(100) == 0);
-        } else if (dice < 31) {
-            return new Next(Op.INCREMENT, keyspace.counter(me), 0, false);
-        } else if (dice < 36) {
-            return new Next(Op.APPEND, keyspace.list(me), ++appended, false);
-        } else if (dice < 38) {
-            return new Next(Op.APPEND_DURABLE, keyspace.durableList(me), ++appendedDurably, false);
-        } else if (dice < 40) {
-            return new Next(Op.APPEND_TO_ONE, keyspace.listOnOne(me), ++appendedToOne, false);
+        int thread = actor.thread();
+        if (roll < 26) {
+            lastWrittenRegister = random.nextInt(WorkloadKeys.REGISTERS_PER_WRITER);
+            return new PlannedCall(
+                    Op.WRITE,
+                    keyspace.register(thread, lastWrittenRegister),
+                    ++sequenceByRegister[lastWrittenRegister],
+                    random.nextInt(100) == 0);
+        } else if (roll < 31) {
+            return new PlannedCall(Op.INCREMENT, keyspace.counter(thread), 0, false);
+        } else if (roll < 36) {
+            return new PlannedCall(Op.APPEND, keyspace.list(thread), ++appended, false);
+        } else if (roll < 38) {
+            return new PlannedCall(Op.APPEND_DURABLE, keyspace.durableList(thread), ++appendedDurably, false);
+        } else if (roll < 40) {
+            return new PlannedCall(Op.APPEND_TO_ONE, keyspace.oneReplicaList(thread), ++appendedToOne, false);
         }
-        Op how = dice < 68 ? Op.READ_REPLICA : dice < 80 ? Op.READ_SESSION : dice < 91 ? Op.READ_NEAR : Op.READ_PRIMARY;
-        return read(how, register());
+        Op op = roll < 68 ? Op.READ_REPLICA : roll < 80 ? Op.READ_SESSION : roll < 91 ? Op.READ_NEAR : Op.READ_PRIMARY;
+        return read(op, chooseRegisterToRead());
     }
 
     /** As {@link #next}, with an ordinary call in place of each that needs a feature of Lockstep. */
-    Next nextBasic() {
-        Next next = next();
+    PlannedCall nextBasic() {
+        PlannedCall next = next();
         Op op = switch (next.op()) {
             case APPEND_DURABLE, APPEND_TO_ONE -> Op.APPEND;
             case READ_NEAR, READ_BOUNDED, READ_NEAR_BOUNDED -> Op.READ_SESSION;
             default -> next.op();
         };
-        return new Next(op, next.key(), next.value(), false);
+        return new PlannedCall(op, next.key(), next.value(), false);
     }
 
-    private Next read(Op how, Key key) {
-        return new Next(how, key, 0, random.nextInt(200) == 0);
+    private PlannedCall read(Op op, Key key) {
+        return new PlannedCall(op, key, 0, random.nextInt(200) == 0);
     }
 
-    /** Mostly the register written last, which a replica is least likely to have. Otherwise a peer's register, or any register. */
-    private Key register() {
-        int dice = random.nextInt(100);
-        if (dice < 55) {
-            return keyspace.register(actor.thread(), last);
-        } else if (dice < 85) {
-            int peer = crew.firstPeer(actor) + random.nextInt(crew.peers(actor));
-            return keyspace.register(peer, random.nextInt(WorkloadKeys.REGISTERS));
+    /** Mostly the register written last, which a replica is least likely to have. Otherwise one of the same session, or any register. */
+    private Key chooseRegisterToRead() {
+        int roll = random.nextInt(100);
+        if (roll < 55) {
+            return keyspace.register(actor.thread(), lastWrittenRegister);
+        } else if (roll < 85) {
+            int peer = actors.firstWriterInSession(actor) + random.nextInt(actors.writerCountInSession(actor));
+            return keyspace.register(peer, random.nextInt(WorkloadKeys.REGISTERS_PER_WRITER));
         }
         return anyRegister();
     }
 
     private Key anyRegister() {
-        return keyspace.register(random.nextInt(keyspace.writers()), random.nextInt(WorkloadKeys.REGISTERS));
+        return keyspace.register(random.nextInt(keyspace.writers()), random.nextInt(WorkloadKeys.REGISTERS_PER_WRITER));
     }
 }

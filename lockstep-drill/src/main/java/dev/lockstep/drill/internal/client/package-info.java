@@ -1,6 +1,6 @@
 /**
- * The drill of the client: a workload on Lockstep and on plain Lettuce, the history of their calls, and the checkers that judge it. Begin
- * at {@code ClientExecution}.
+ * The client drill (a fault-injection test): a workload on Lockstep and on plain Lettuce, the history of their calls, and the checkers that
+ * verify it. Start reading at {@code ClientExecution}.
  */
 @NullMarked
 package dev.lockstep.drill.internal.client;

@@ -21,35 +21,37 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs a copier in its own process, so that the drill can kill it. If it ends by itself, this class starts another one, as a
- * supervisor would. Thread-safe.
+ * Supervises a copier: a child JVM that runs {@code sync}, so that the drill can kill or freeze it. If the process exits by itself, this
+ * class starts another one. Thread-safe.
  */
 final class Copier implements AutoCloseable {
 
-    private static final long PAUSE_MILLIS = 300;
-    private static final int MOST_ENDINGS = 200;
+    private static final long RESTART_DELAY_MILLIS = 300;
+    private static final int MAX_EXITS = 200;
 
-    /** Its input also ends if the drill is killed. The copier then wakes, and finds that its own input has ended. */
-    private static final String FREEZE =
+    /**
+     * Stops process $1 until the script's stdin closes. That also happens if the drill is killed: the copier then resumes, and finds its
+     * own stdin closed.
+     */
+    private static final String FREEZE_SCRIPT =
             "trap '' INT TERM HUP PIPE; kill -s STOP $1 || exit; echo; read -r line; kill -s CONT $1";
 
     /**
      * A copier that ended without being killed.
      *
      * @param code its exit code, as {@link CopierMain} names them
-     * @param why its last line of output
+     * @param lastOutput its last line of output
      */
-    record Ending(int code, String why) {
+    record Exit(int code, String lastOutput) {
 
-        /** Whether it had begun to copy. */
-        boolean begun() {
-            return code != CopierMain.CANNOT_BEGIN;
+        boolean hadStartedCopying() {
+            return code != CopierMain.EXIT_CANNOT_START;
         }
     }
 
     /** What the supervisor does when a copier ends because its source has lost its data. */
-    enum Loss {
-        /** Reports it like any other ending. */
+    enum SourceLossPolicy {
+        /** Reports it like any other exit. */
         UNEXPECTED,
         /** Starts the same copier again, which must refuse again. */
         EXPECTED,
@@ -57,111 +59,115 @@ final class Copier implements AutoCloseable {
         ACCEPTED
     }
 
-    private final List<String> program;
-    private final Supplier<List<String>> input;
-    private final Runnable reported;
-    private final Consumer<Ending> endings;
+    private final List<String> commandLine;
+    private final Supplier<List<String>> stdinLines;
+    private final Runnable onStateReported;
+    private final Consumer<Exit> onExit;
     private final List<String> keyByKeyReports = new CopyOnWriteArrayList<>();
-    private final Map<Process, CompletableFuture<Ending>> superseded = new ConcurrentHashMap<>();
+    private final Map<Process, CompletableFuture<Exit>> superseded = new ConcurrentHashMap<>();
     private @Nullable Process process;
     private @Nullable Process frozen;
     private long fullCopies;
-    private @Nullable CompletableFuture<Ending> lastEnding;
-    private boolean wanted;
-    private int ended;
-    private Loss loss = Loss.UNEXPECTED;
-    private int refusals;
+    private @Nullable CompletableFuture<Exit> finalExit;
+    private boolean shouldRun;
+    private int exitCount;
+    private SourceLossPolicy sourceLossPolicy = SourceLossPolicy.UNEXPECTED;
+    private int lossRefusalCount;
     private volatile CopierState state = CopierState.NONE;
 
     /**
-     * @param main the program, which gets a heap of 256 MB
-     * @param input the lines that the next process reads
-     * @param reported runs for every new state, on the thread that reads the copier's output
-     * @param endings receives every copier that ends by itself, except at an expected loss
+     * Creates the supervisor, without starting a process.
+     *
+     * @param mainClass the program, which gets a heap of 256 MB
+     * @param stdinLines the lines that the next process reads
+     * @param onStateReported runs for every new state, on the thread that reads the copier's output
+     * @param onExit receives every exit that was not a kill, except for an expected refusal of a data loss
      */
-    Copier(Class<?> main, Supplier<List<String>> input, Runnable reported, Consumer<Ending> endings) {
-        this.program = List.of(
+    Copier(Class<?> mainClass, Supplier<List<String>> stdinLines, Runnable onStateReported, Consumer<Exit> onExit) {
+        this.commandLine = List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx256m",
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
                 "-cp",
                 System.getProperty("java.class.path"),
-                main.getName());
-        this.input = input;
-        this.reported = reported;
-        this.endings = endings;
+                mainClass.getName());
+        this.stdinLines = stdinLines;
+        this.onStateReported = onStateReported;
+        this.onExit = onExit;
     }
 
-    synchronized void loss(Loss next) {
-        loss = next;
+    synchronized void setSourceLossPolicy(SourceLossPolicy policy) {
+        sourceLossPolicy = policy;
     }
 
-    /** How many copiers have ended at an expected loss. */
-    synchronized int refusals() {
-        return refusals;
+    /** How many copiers have exited, as expected, because the source had lost its data. */
+    synchronized int lossRefusalCount() {
+        return lossRefusalCount;
     }
 
-    /** What all copiers have said about copying key by key. */
+    /** The messages in which the copiers reported that they copy key by key instead of by PSYNC. */
     List<String> keyByKeyReports() {
         return List.copyOf(keyByKeyReports);
     }
 
     /** Starts a copier unless one is running. */
     synchronized void start() {
-        wanted = true;
+        shouldRun = true;
         if (process != null) {
             return;
         }
         try {
-            Process next = new ProcessBuilder(program).redirectErrorStream(true).start();
-            process = next;
-            Writer writer = new OutputStreamWriter(next.getOutputStream(), StandardCharsets.UTF_8);
-            writer.write(String.join("\n", input.get()) + "\n" + (loss == Loss.ACCEPTED) + "\n");
+            Process child =
+                    new ProcessBuilder(commandLine).redirectErrorStream(true).start();
+            process = child;
+            Writer writer = new OutputStreamWriter(child.getOutputStream(), StandardCharsets.UTF_8);
+            writer.write(String.join("\n", stdinLines.get()) + "\n" + (sourceLossPolicy == SourceLossPolicy.ACCEPTED)
+                    + "\n");
             writer.flush(); // stays open, because the copier ends when its input does
-            Daemons.start("drill-copier", () -> read(next));
+            Daemons.start("drill-copier", () -> readOutput(child));
         } catch (IOException e) {
             throw new UncheckedIOException("The copier cannot be started", e);
         }
     }
 
-    /** Starts a copier unless one is running, and no other after it. Only the result learns how it ends. */
-    synchronized CompletableFuture<Ending> last() {
+    /** Starts a copier unless one is running, and disables restarts. Its exit is reported only through the returned future. */
+    synchronized CompletableFuture<Exit> startFinalRun() {
         start();
-        wanted = false;
-        lastEnding = new CompletableFuture<>();
-        return lastEnding;
+        shouldRun = false;
+        finalExit = new CompletableFuture<>();
+        return finalExit;
     }
 
-    private void read(Process one) {
-        String last = "it said nothing";
+    private void readOutput(Process child) {
+        String lastOutput = "it said nothing";
         try (BufferedReader lines =
-                new BufferedReader(new InputStreamReader(one.getInputStream(), StandardCharsets.UTF_8))) {
+                new BufferedReader(new InputStreamReader(child.getInputStream(), StandardCharsets.UTF_8))) {
             for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                CopierState now = CopierState.parse(line);
-                if (line.startsWith(CopierMain.KEY_BY_KEY)) {
-                    keyByKeyReports.add(line.substring(CopierMain.KEY_BY_KEY.length()));
-                } else if (now == null) {
-                    last = line;
-                } else if (take(one, now)) {
-                    reported.run();
+                CopierState newState = CopierState.parse(line);
+                if (line.startsWith(CopierMain.KEY_BY_KEY_PREFIX)) {
+                    keyByKeyReports.add(line.substring(CopierMain.KEY_BY_KEY_PREFIX.length()));
+                } else if (newState == null) {
+                    lastOutput = line;
+                } else if (updateState(child, newState)) {
+                    onStateReported.run();
                 }
             }
         } catch (IOException e) {
             // expected when the copier is killed
         }
-        hasEnded(one, last);
+        onProcessExited(child, lastOutput);
     }
 
     /** Returns false if the state is that of a former process, or was printed before a freeze. */
-    private synchronized boolean take(Process one, CopierState now) {
-        if (process != one || frozen == one) {
+    private synchronized boolean updateState(Process child, CopierState newState) {
+        if (process != child || frozen == child) {
             return false;
         }
-        if (now.phase() == SyncProgress.Phase.FULL_COPY && state.phase() != SyncProgress.Phase.FULL_COPY) {
+        if (newState.phase() == SyncProgress.Phase.FULL_COPY && state.phase() != SyncProgress.Phase.FULL_COPY) {
             fullCopies++;
         }
-        state = now;
+        state = newState;
         return true;
     }
 
@@ -170,39 +176,39 @@ final class Copier implements AutoCloseable {
         return fullCopies;
     }
 
-    private synchronized void hasEnded(Process one, String last) {
-        CompletableFuture<Ending> ofFormer = superseded.remove(one);
-        if (process != one && ofFormer == null) {
+    private synchronized void onProcessExited(Process child, String lastOutput) {
+        CompletableFuture<Exit> supersededExit = superseded.remove(child);
+        if (process != child && supersededExit == null) {
             return; // killed
         }
-        int code = one.onExit().join().exitValue();
-        Ending ending = new Ending(code, last + " (exit code " + code + ")");
-        if (ofFormer != null) {
-            ofFormer.complete(ending);
+        int code = child.onExit().join().exitValue();
+        Exit exit = new Exit(code, lastOutput + " (exit code " + code + ")");
+        if (supersededExit != null) {
+            supersededExit.complete(exit);
             return;
         }
         process = null;
         state = CopierState.NONE;
-        if (lastEnding != null) {
-            lastEnding.complete(ending);
-        } else if (loss != Loss.UNEXPECTED && code == CopierMain.REFUSES_LOSS) {
-            refusals++;
+        if (finalExit != null) {
+            finalExit.complete(exit);
+        } else if (sourceLossPolicy != SourceLossPolicy.UNEXPECTED && code == CopierMain.EXIT_SOURCE_LOST_DATA) {
+            lossRefusalCount++;
         } else {
-            endings.accept(ending);
+            onExit.accept(exit);
         }
-        if (wanted && ++ended < MOST_ENDINGS) {
-            Daemons.start("drill-copier", this::startAgain);
+        if (shouldRun && ++exitCount < MAX_EXITS) {
+            Daemons.start("drill-copier", this::restartAfterDelay);
         }
     }
 
-    private void startAgain() {
+    private void restartAfterDelay() {
         try {
-            Thread.sleep(PAUSE_MILLIS);
+            Thread.sleep(RESTART_DELAY_MILLIS);
         } catch (InterruptedException e) {
             return;
         }
         synchronized (this) {
-            if (wanted) {
+            if (shouldRun) {
                 start();
             }
         }
@@ -210,37 +216,37 @@ final class Copier implements AutoCloseable {
 
     /** Kills the copier with SIGKILL, waits until it is dead, and returns its last reported state. */
     CopierState kill() {
-        CopierState before = state;
-        Process struck;
+        CopierState lastState = state;
+        Process child;
         synchronized (this) {
-            struck = process;
+            child = process;
             process = null;
-            wanted = false;
+            shouldRun = false;
             state = CopierState.NONE;
         }
-        if (struck != null) {
-            struck.destroyForcibly();
-            struck.onExit().join();
+        if (child != null) {
+            child.destroyForcibly();
+            child.onExit().join();
         }
-        return before;
+        return lastState;
     }
 
     /**
-     * Stops the copier with SIGSTOP, and returns what lets it go on.
+     * Stops the copier with SIGSTOP, and returns the action that resumes it.
      *
      * @throws IllegalStateException if none is running
      */
     Runnable freeze() {
-        Process struck;
+        Process child;
         synchronized (this) {
-            struck = process;
-            frozen = struck;
+            child = process;
+            frozen = child;
             state = CopierState.NONE;
         }
         try {
-            Process shell = struck == null
+            Process shell = child == null
                     ? null
-                    : new ProcessBuilder("sh", "-c", FREEZE, "drill-freeze", "" + struck.pid()).start();
+                    : new ProcessBuilder("sh", "-c", FREEZE_SCRIPT, "drill-freeze", "" + child.pid()).start();
             if (shell == null || shell.getInputStream().read() < 0) {
                 throw new IllegalStateException("the copier had ended before it could be frozen");
             }
@@ -262,13 +268,13 @@ final class Copier implements AutoCloseable {
         }
     }
 
-    /** Starts another copier beside the present one. Only the result learns how the present one ends. */
-    synchronized CompletableFuture<Ending> supersede() {
-        CompletableFuture<Ending> ending = new CompletableFuture<>();
-        superseded.put(Objects.requireNonNull(process), ending);
+    /** Starts another copier while the current one still exists. The current one's exit is reported only through the returned future. */
+    synchronized CompletableFuture<Exit> supersede() {
+        CompletableFuture<Exit> exit = new CompletableFuture<>();
+        superseded.put(Objects.requireNonNull(process), exit);
         process = null;
         start();
-        return ending;
+        return exit;
     }
 
     /** The last state that the copier reported. */

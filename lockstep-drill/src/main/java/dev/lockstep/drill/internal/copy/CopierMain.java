@@ -20,25 +20,26 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 
 /**
- * A program that copies until it is killed, or until an order cuts over. Its input has a line each for the source, the target, the
- * spool's folder, which member it is, and whether it accepts a loss. It prints its progress, and ends when its input does.
+ * The main class of a drill's copier process, which runs {@code sync} until it is killed or a requested cut-over completes. Stdin has one
+ * line each for the source URI, the target URI, the folder of the spool (the on-disk buffer), its position among the copy's processes, and
+ * whether it accepts data loss at the source. It prints its progress, and exits when stdin closes.
  */
 final class CopierMain {
 
-    static final int ENDED = 1;
-    static final int CANNOT_BEGIN = 4;
-    static final int REFUSES_LOSS = 5;
-    static final int CUT_OVER = 6;
-    static final int REFUSES_MARK = 7;
+    static final int EXIT_FAILED = 1;
+    static final int EXIT_CANNOT_START = 4;
+    static final int EXIT_SOURCE_LOST_DATA = 5;
+    static final int EXIT_CUT_OVER = 6;
+    static final int EXIT_ALREADY_CUT_OVER = 7;
 
-    /** Begins a line that says why and how the copier copies key by key. */
-    static final String KEY_BY_KEY = "key by key\t";
+    /** The prefix of an output line that explains why and how the copier copies key by key instead of by PSYNC. */
+    static final String KEY_BY_KEY_PREFIX = "key by key\t";
 
-    private static final Duration REPORTS_EVERY = Duration.ofMillis(10);
+    private static final Duration REPORT_INTERVAL = Duration.ofMillis(10);
 
     private CopierMain() {}
 
-    public static void main(String... none) throws IOException, InterruptedException {
+    public static void main(String... args) throws IOException, InterruptedException {
         copy(settings -> settings);
     }
 
@@ -50,14 +51,14 @@ final class CopierMain {
         Path spool = Path.of(Objects.requireNonNull(input.readLine()));
         Member member = Member.parse(Objects.requireNonNull(input.readLine()));
         boolean acceptsLoss = Boolean.parseBoolean(input.readLine());
-        Daemons.start("drill-parent", () -> endWith(input));
+        Daemons.start("drill-parent", () -> exitOnEndOfInput(input));
         SyncListener listener = new SyncListener() {
             @Override
-            public void keyByKey(String how) {
-                System.out.println(KEY_BY_KEY + how.replaceAll("\\s+", " "));
+            public void keyByKey(String description) {
+                System.out.println(KEY_BY_KEY_PREFIX + description.replaceAll("\\s+", " "));
             }
         };
-        boolean begun = false;
+        boolean started = false;
         try (Sync sync = customizer
                 .apply(Sync.from(source)
                         .to(target)
@@ -66,28 +67,28 @@ final class CopierMain {
                         .acceptLoss(acceptsLoss)
                         .listener(listener))
                 .start()) {
-            begun = true;
+            started = true;
             sync.acceptOrders(Verify.between(source, target), CutOverListener.NONE);
             do {
-                System.out.println(CopierState.of(sync.progress()).line());
-            } while (sync.awaitOrderedCutOver(REPORTS_EVERY.multipliedBy(member.count()))
+                System.out.println(CopierState.of(sync.progress()).toLine());
+            } while (sync.awaitOrderedCutOver(REPORT_INTERVAL.multipliedBy(member.count()))
                     .isEmpty());
         } catch (TopologyException | SyncException e) {
             System.out.println(String.valueOf(e.getMessage()).replaceAll("\\s+", " "));
             System.out.flush();
             if (e instanceof SyncException refusal && refusal.sourceLostData()) {
-                Runtime.getRuntime().halt(REFUSES_LOSS);
+                Runtime.getRuntime().halt(EXIT_SOURCE_LOST_DATA);
             }
             if (String.valueOf(e.getMessage()).contains("--overwrite-cut-over")) {
-                Runtime.getRuntime().halt(REFUSES_MARK);
+                Runtime.getRuntime().halt(EXIT_ALREADY_CUT_OVER);
             }
-            Runtime.getRuntime().halt(begun ? ENDED : CANNOT_BEGIN);
+            Runtime.getRuntime().halt(started ? EXIT_FAILED : EXIT_CANNOT_START);
         }
-        Runtime.getRuntime().halt(CUT_OVER);
+        Runtime.getRuntime().halt(EXIT_CUT_OVER);
     }
 
     /** The input ends when the parent process does. */
-    private static void endWith(BufferedReader input) {
+    private static void exitOnEndOfInput(BufferedReader input) {
         try {
             while (input.readLine() != null) {
                 // discard further input

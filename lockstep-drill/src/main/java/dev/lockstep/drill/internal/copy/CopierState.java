@@ -7,16 +7,16 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The progress that a copier reports, for all shards of the source together.
+ * The progress that a drill's copier process reports, aggregated over the shards (lanes) of the source.
  *
- * @param phase of the shard that is furthest behind
- * @param part how much of the snapshots has been copied, from 0 to 1; -1 if their sizes are not known
+ * @param phase the phase of the shard that is furthest behind
+ * @param part the fraction of the snapshots that has been copied, from 0 to 1; -1 if their sizes are not known
  * @param keys how many keys of the snapshots have been copied
- * @param lagBytes how much of the source's stream the target does not hold
+ * @param lagBytes how much of the source's replication stream the target lacks
  * @param lagMillis how long the oldest of those bytes has waited
- * @param inStep whether the target follows, and nothing waits
- * @param shards how many shards it follows
- * @param trouble what blocks the copy; empty if nothing does
+ * @param inStep whether the target is in sync, with nothing pending
+ * @param shards how many shards the copier follows
+ * @param trouble the error that blocks the copy; empty if there is none
  */
 record CopierState(
         SyncProgress.Phase phase,
@@ -28,31 +28,31 @@ record CopierState(
         int shards,
         String trouble) {
 
-    private static final String MARK = "copy\t";
-    private static final int WORDS = 9;
+    private static final String LINE_PREFIX = "copy\t";
+    private static final int FIELD_COUNT = 9;
 
     static final CopierState NONE = new CopierState(SyncProgress.Phase.CONNECTING, -1, 0, 0, 0, false, 0, "");
 
-    static CopierState of(SyncProgress now) {
-        List<SyncProgress.Lane> lanes = now.lanes();
-        boolean sized = lanes.stream().allMatch(lane -> lane.snapshotTotal() > 0);
-        double total =
+    static CopierState of(SyncProgress progress) {
+        List<SyncProgress.Lane> lanes = progress.lanes();
+        boolean sizesKnown = lanes.stream().allMatch(lane -> lane.snapshotTotal() > 0);
+        double totalBytes =
                 lanes.stream().mapToLong(SyncProgress.Lane::snapshotTotal).sum();
         return new CopierState(
                 lanes.stream()
                         .map(SyncProgress.Lane::phase)
                         .min(Comparator.naturalOrder())
                         .orElse(SyncProgress.Phase.CONNECTING),
-                sized
+                sizesKnown
                         ? lanes.stream()
                                         .mapToLong(SyncProgress.Lane::snapshotBytes)
                                         .sum()
-                                / total
+                                / totalBytes
                         : -1,
                 lanes.stream().mapToLong(SyncProgress.Lane::keys).sum(),
                 lanes.stream().mapToLong(SyncProgress.Lane::lagBytes).sum(),
                 lanes.stream().mapToLong(SyncProgress.Lane::lagMillis).max().orElse(0),
-                now.isInStep(),
+                progress.isInStep(),
                 lanes.size(),
                 lanes.stream()
                         .map(SyncProgress.Lane::trouble)
@@ -61,8 +61,8 @@ record CopierState(
                         .collect(Collectors.joining("; ")));
     }
 
-    /** The state of this member and another one together. */
-    CopierState and(CopierState other) {
+    /** Combines the states of two processes that share one copy. */
+    CopierState merge(CopierState other) {
         return new CopierState(
                 phase.compareTo(other.phase) < 0 ? phase : other.phase,
                 Math.min(part, other.part),
@@ -79,25 +79,25 @@ record CopierState(
     }
 
     /** The line that a copier prints to report this state. */
-    String line() {
-        return MARK + phase + "\t" + part + "\t" + keys + "\t" + lagBytes + "\t" + lagMillis + "\t" + inStep + "\t"
-                + shards + "\t" + trouble.replaceAll("\\s+", " ");
+    String toLine() {
+        return LINE_PREFIX + phase + "\t" + part + "\t" + keys + "\t" + lagBytes + "\t" + lagMillis + "\t" + inStep
+                + "\t" + shards + "\t" + trouble.replaceAll("\\s+", " ");
     }
 
-    /** Reads a {@link #line}; null if it is something else. */
+    /** Reads a {@link #toLine}; null if it is something else. */
     static @Nullable CopierState parse(String line) {
-        String[] words = line.split("\t", -1);
-        if (!line.startsWith(MARK) || words.length != WORDS) {
+        String[] fields = line.split("\t", -1);
+        if (!line.startsWith(LINE_PREFIX) || fields.length != FIELD_COUNT) {
             return null;
         }
         return new CopierState(
-                SyncProgress.Phase.valueOf(words[1]),
-                Double.parseDouble(words[2]),
-                Long.parseLong(words[3]),
-                Long.parseLong(words[4]),
-                Long.parseLong(words[5]),
-                Boolean.parseBoolean(words[6]),
-                Integer.parseInt(words[7]),
-                words[8]);
+                SyncProgress.Phase.valueOf(fields[1]),
+                Double.parseDouble(fields[2]),
+                Long.parseLong(fields[3]),
+                Long.parseLong(fields[4]),
+                Long.parseLong(fields[5]),
+                Boolean.parseBoolean(fields[6]),
+                Integer.parseInt(fields[7]),
+                fields[8]);
     }
 }

@@ -9,42 +9,52 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
-/** The members of a drill's copy, each with its spool. Most drills have only one. Thread-safe. */
+/**
+ * The copier processes (members) that share a drill's copy, each with its own spool (on-disk buffer). Most drills have only one.
+ * Thread-safe.
+ */
 final class Copiers implements AutoCloseable {
 
     private final List<Copier> all;
-    private final AtomicIntegerArray lostSpools;
+    private final AtomicIntegerArray discardedSpoolCounts;
 
     /**
-     * @param source gives its URI, which a fault may change
-     * @param folder for the spools
-     * @param reported runs for every new state of a member
+     * Creates the members, without starting their processes.
+     *
+     * @param sourceUri supplies the current URI of the source, which a fault may change
+     * @param folder the parent folder of the spools
+     * @param onStateReported runs for every new state of a member
      */
     Copiers(
             int count,
-            Class<?> main,
-            Supplier<String> source,
-            String target,
+            Class<?> mainClass,
+            Supplier<String> sourceUri,
+            String targetUri,
             Path folder,
-            Runnable reported,
-            Consumer<Copier.Ending> endings) {
-        this.lostSpools = new AtomicIntegerArray(count);
+            Runnable onStateReported,
+            Consumer<Copier.Exit> onExit) {
+        this.discardedSpoolCounts = new AtomicIntegerArray(count);
         this.all = IntStream.range(0, count)
                 .mapToObj(index -> new Copier(
-                        main,
-                        () -> List.of(source.get(), target, spool(folder, index), new Member(index, count).toString()),
-                        reported,
-                        endings))
+                        mainClass,
+                        () -> List.of(
+                                sourceUri.get(),
+                                targetUri,
+                                spoolPath(folder, index),
+                                new Member(index, count).toString()),
+                        onStateReported,
+                        onExit))
                 .toList();
     }
 
-    private String spool(Path folder, int member) {
-        return folder.resolve("spool-" + member + "-" + lostSpools.get(member)).toString();
+    private String spoolPath(Path folder, int member) {
+        return folder.resolve("spool-" + member + "-" + discardedSpoolCounts.get(member))
+                .toString();
     }
 
     /** The next process of this member begins with an empty spool. */
-    void loseSpool(int member) {
-        lostSpools.incrementAndGet(member);
+    void discardSpool(int member) {
+        discardedSpoolCounts.incrementAndGet(member);
     }
 
     List<Copier> all() {
@@ -55,14 +65,14 @@ final class Copiers implements AutoCloseable {
         return all.get(member);
     }
 
-    /** The last reported states together. */
+    /** The last reported states of all members, merged. */
     CopierState state() {
-        return all.stream().map(Copier::state).reduce(CopierState::and).orElseThrow();
+        return all.stream().map(Copier::state).reduce(CopierState::merge).orElseThrow();
     }
 
-    /** As {@link Copier#last}, for each member. */
-    List<CompletableFuture<Copier.Ending>> last() {
-        return all.stream().map(Copier::last).toList();
+    /** Makes sure that each member is running, disables restarts, and returns the future exit of each. */
+    List<CompletableFuture<Copier.Exit>> startFinalRuns() {
+        return all.stream().map(Copier::startFinalRun).toList();
     }
 
     @Override

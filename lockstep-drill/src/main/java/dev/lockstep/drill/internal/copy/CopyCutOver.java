@@ -4,7 +4,7 @@ import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.CutOverOrder;
@@ -21,14 +21,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** The end of a copy drill: orders a cut-over while the writer goes on, and does what docs/migrate.md asks of an operator. */
+/**
+ * The last step of a copy drill: requests a cut-over (the switch from source to target) while the writer is still writing, performs the
+ * operator's steps from docs/migrate.md, and checks how the copier processes exit.
+ */
 final class CopyCutOver {
 
-    private static final Duration BOUND = Duration.ofMinutes(5);
-    private static final Duration ENDS_WITHIN = Duration.ofMinutes(1);
-    /** Far longer than the drill needs to close its writer. It then ends the pause itself. */
-    private static final Duration HOLD = Duration.ofMinutes(5);
-    /** Long enough for a write to slip through a pause that does not hold. */
+    private static final Duration CUT_OVER_TIMEOUT = Duration.ofMinutes(5);
+    private static final Duration EXIT_TIMEOUT = Duration.ofMinutes(1);
+    /**
+     * How long the source's writes stay paused: far longer than the drill needs to close its writer. The drill then ends the pause itself.
+     */
+    private static final Duration SOURCE_PAUSE = Duration.ofMinutes(5);
+    /** Long enough for a write to slip through if the pause is ineffective. */
     private static final long LINGER_MILLIS = 500;
 
     private static final String PRIMARY_NAME = "mymaster";
@@ -37,18 +42,18 @@ final class CopyCutOver {
     private final CopySide target;
     private final Copiers copiers;
     private final Waiter waiter;
-    private final CopyJudgement judgement;
+    private final CopyVerifier verifier;
     private final List<String> steps = new CopyOnWriteArrayList<>();
-    private final List<String> wrong = new ArrayList<>();
-    private final CompletableFuture<Long> toldToStopAt = new CompletableFuture<>();
-    private List<CompletableFuture<Copier.Ending>> restarted = List.of();
+    private final List<String> violations = new ArrayList<>();
+    private final CompletableFuture<Long> stopRequestedAtNanos = new CompletableFuture<>();
+    private List<CompletableFuture<Copier.Exit>> restartedExits = List.of();
 
-    CopyCutOver(CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyJudgement judgement) {
+    CopyCutOver(CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyVerifier verifier) {
         this.source = source;
         this.target = target;
         this.copiers = copiers;
         this.waiter = waiter;
-        this.judgement = judgement;
+        this.verifier = verifier;
     }
 
     /**
@@ -59,99 +64,99 @@ final class CopyCutOver {
     CopyResult.CutOver run(boolean sourcePauses, DrillListener listener) throws InterruptedException {
         for (LocalServer sentinel : source.side().deployment().sentinels()) {
             // A paused primary does not answer its Sentinels.
-            sentinel.command("SENTINEL", "SET", PRIMARY_NAME, "down-after-milliseconds", "" + HOLD.toMillis());
+            sentinel.command("SENTINEL", "SET", PRIMARY_NAME, "down-after-milliseconds", "" + SOURCE_PAUSE.toMillis());
         }
-        source.writer().resumeCalmly();
-        List<CompletableFuture<Copier.Ending>> endings = copiers.last();
-        long from = now();
-        OrderedCutOver result = order(listener);
-        long to = now();
+        source.writer().resumeWithoutCatchUp();
+        List<CompletableFuture<Copier.Exit>> exits = copiers.startFinalRuns();
+        long startNanos = nowNanos();
+        OrderedCutOver result = requestCutOver(listener);
+        long endNanos = nowNanos();
         boolean done = result != null && result.cutOver().done();
-        Duration down = Duration.ZERO;
+        Duration downtime = Duration.ZERO;
         if (result != null && done) {
-            down = toldToStopAt.isDone()
-                    ? Duration.ofNanos(to - toldToStopAt.join())
+            downtime = stopRequestedAtNanos.isDone()
+                    ? Duration.ofNanos(endNanos - stopRequestedAtNanos.join())
                     : result.cutOver().paused();
-            if (toldToStopAt.isDone() == sourcePauses) {
-                wrong.add(
+            if (stopRequestedAtNanos.isDone() == sourcePauses) {
+                violations.add(
                         sourcePauses
                                 ? "it asked to stop the writers, though the source can pause them"
                                 : "it never asked to stop the writers, though the source cannot pause them");
             }
             TimeUnit.MILLISECONDS.sleep(LINGER_MILLIS);
-            wrong.addAll(expect(endings, CopierMain.CUT_OVER, "the copier"));
-            leaveTheSource();
-            restarted = copiers.last();
+            violations.addAll(checkExitCodes(exits, CopierMain.EXIT_CUT_OVER, "the copier"));
+            disconnectWriterAndUnpause();
+            restartedExits = copiers.startFinalRuns();
         } else {
-            source.writer().abandon();
-            waiter.holdsWithin(
-                    () -> endings.stream().anyMatch(CompletableFuture::isDone)
+            source.writer().abort();
+            waiter.tryAwait(
+                    () -> exits.stream().anyMatch(CompletableFuture::isDone)
                             || copiers.state().inStep(),
-                    ENDS_WITHIN);
-            endings.stream()
+                    EXIT_TIMEOUT);
+            exits.stream()
                     .filter(CompletableFuture::isDone)
-                    .forEach(ending ->
-                            wrong.add("the copier ended with: " + ending.join().why()));
+                    .forEach(exit -> violations.add(
+                            "the copier ended with: " + exit.join().lastOutput()));
         }
-        judgement.add(CopyJudge.finding("faults of the cut-over by order", 1, wrong));
-        source.side().comeNear();
-        target.comeNear();
-        return new CopyResult.CutOver(done, sourcePauses, Duration.ofNanos(to - from), down, steps);
+        verifier.add(CopyChecks.finding("faults of the cut-over by order", 1, violations));
+        source.side().removeLatency();
+        target.removeLatency();
+        return new CopyResult.CutOver(done, sourcePauses, Duration.ofNanos(endNanos - startNanos), downtime, steps);
     }
 
-    private long now() {
-        return waiter.clock().getAsLong();
+    private long nowNanos() {
+        return waiter.nanoClock().getAsLong();
     }
 
-    /** Gives the order from the copier's site. Null if it has no result. */
-    private @Nullable OrderedCutOver order(DrillListener listener) throws InterruptedException {
-        long from = now();
-        CutOverOrder order = CutOverOrder.to(Deployment.parse(target.uri()))
-                .hold(HOLD)
+    /** Requests the cut-over, with the same network latency to the target as the copier. Returns null if the request fails or times out. */
+    private @Nullable OrderedCutOver requestCutOver(DrillListener listener) throws InterruptedException {
+        long startNanos = nowNanos();
+        CutOverOrder request = CutOverOrder.to(Deployment.parse(target.uri()))
+                .hold(SOURCE_PAUSE)
                 .listener(new CutOverListener() {
                     @Override
                     public void step(String line) {
-                        steps.add(Words.at(now() - from) + " " + line);
+                        steps.add(Formats.timestamp(nowNanos() - startNanos) + " " + line);
                         listener.onPhase("cut-over: " + line.replaceAll("[ .]+$", ""));
                     }
 
                     @Override
                     public void stopTheWriters() {
-                        toldToStopAt.complete(now());
-                        source.writer().onlyPoll();
+                        stopRequestedAtNanos.complete(nowNanos());
+                        source.writer().switchToPolling();
                     }
                 });
-        FutureTask<OrderedCutOver> giving = new FutureTask<>(order::give);
-        Thread thread = Daemons.start("drill-order", giving);
+        FutureTask<OrderedCutOver> requestTask = new FutureTask<>(request::give);
+        Thread thread = Daemons.start("drill-order", requestTask);
         try {
-            OrderedCutOver result = giving.get(BOUND.toSeconds(), TimeUnit.SECONDS);
+            OrderedCutOver result = requestTask.get(CUT_OVER_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             if (!result.cutOver().done()) {
-                wrong.add("its comparison was " + result.verification().verdict() + ": "
+                violations.add("its comparison was " + result.verification().verdict() + ": "
                         + result.verification().differences().stream()
                                 .limit(3)
-                                .map(one -> one.key() + " " + one.findings())
+                                .map(difference -> difference.key() + " " + difference.findings())
                                 .toList());
             }
             return result;
         } catch (ExecutionException e) {
-            wrong.add(String.valueOf(e.getCause()));
+            violations.add(String.valueOf(e.getCause()));
         } catch (TimeoutException e) {
-            wrong.add("it has not ended within " + Words.duration(BOUND) + "; its last step: "
+            violations.add("it has not ended within " + Formats.duration(CUT_OVER_TIMEOUT) + "; its last step: "
                     + (steps.isEmpty() ? "none" : steps.get(steps.size() - 1)));
         } finally {
             thread.interrupt();
-            thread.join(ENDS_WITHIN.toMillis());
+            thread.join(EXIT_TIMEOUT.toMillis());
         }
         return null;
     }
 
-    /** The writes that wait in the pause must not run when it ends. It must end, because it also holds up the judges' scripts. */
-    private void leaveTheSource() throws InterruptedException {
+    /** Writes that the pause blocks must not run when it ends. It must end, because it also blocks the scripts of the final checks. */
+    private void disconnectWriterAndUnpause() throws InterruptedException {
         CopyWriter writer = source.writer();
-        if (toldToStopAt.isDone() && !waiter.holdsWithin(writer::hasPolled, ENDS_WITHIN)) {
-            judgement.doubt("the source answered no poll of the consumer during the cut-over");
+        if (stopRequestedAtNanos.isDone() && !waiter.tryAwait(writer::hasPolled, EXIT_TIMEOUT)) {
+            verifier.markInconclusive("the source answered no poll of the consumer during the cut-over");
         }
-        writer.abandon();
+        writer.abort();
         writer.close();
         for (LocalServer primary : source.side().deployment().primaries()) {
             primary.command("CLIENT", "KILL", "TYPE", "normal");
@@ -159,31 +164,31 @@ final class CopyCutOver {
         }
     }
 
-    /** Adds whether a copier that was started after the cut-over has refused to copy. It starts while the other judges work. */
-    void judgeRestart() throws InterruptedException {
-        if (!restarted.isEmpty()) {
-            judgement.add(CopyJudge.finding(
+    /** Checks that copiers started after the cut-over refused to copy. They start up while the other checks run. */
+    void checkRestartRefused() throws InterruptedException {
+        if (!restartedExits.isEmpty()) {
+            verifier.add(CopyChecks.finding(
                     "restarted copiers that ignored the mark of the cut-over",
-                    restarted.size(),
-                    expect(restarted, CopierMain.REFUSES_MARK, "the restarted copier")));
+                    restartedExits.size(),
+                    checkExitCodes(restartedExits, CopierMain.EXIT_ALREADY_CUT_OVER, "the restarted copier")));
         }
     }
 
-    /** What is wrong with the way in which each member ends. */
-    private List<String> expect(List<CompletableFuture<Copier.Ending>> endings, int code, String copier)
+    /** Waits for the copiers to exit, and describes each one that does not exit with the expected code. */
+    private List<String> checkExitCodes(List<CompletableFuture<Copier.Exit>> exits, int expectedCode, String label)
             throws InterruptedException {
-        waiter.holdsWithin(() -> endings.stream().allMatch(CompletableFuture::isDone), ENDS_WITHIN);
-        List<String> found = new ArrayList<>();
-        for (int member = 0; member < endings.size(); member++) {
-            String who = endings.size() == 1 ? copier : copier + " of member " + member;
-            Copier.Ending ended = endings.get(member).getNow(null);
-            if (ended == null) {
-                found.add(who + " has not ended within " + Words.duration(ENDS_WITHIN) + ": "
+        waiter.tryAwait(() -> exits.stream().allMatch(CompletableFuture::isDone), EXIT_TIMEOUT);
+        List<String> mismatches = new ArrayList<>();
+        for (int member = 0; member < exits.size(); member++) {
+            String memberLabel = exits.size() == 1 ? label : label + " of member " + member;
+            Copier.Exit exit = exits.get(member).getNow(null);
+            if (exit == null) {
+                mismatches.add(memberLabel + " has not ended within " + Formats.duration(EXIT_TIMEOUT) + ": "
                         + copiers.get(member).kill());
-            } else if (ended.code() != code) {
-                found.add(who + " ended with: " + ended.why());
+            } else if (exit.code() != expectedCode) {
+                mismatches.add(memberLabel + " ended with: " + exit.lastOutput());
             }
         }
-        return found;
+        return mismatches;
     }
 }

@@ -3,14 +3,14 @@ package dev.lockstep.drill.internal.copy;
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.DrillListener;
-import dev.lockstep.drill.internal.copy.CopyContents.Held;
 import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
-import dev.lockstep.drill.internal.copy.CopyPlan.Moment;
-import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
+import dev.lockstep.drill.internal.copy.CopyPlan.InjectionPhase;
+import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
+import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
-import dev.lockstep.drill.internal.report.Ids;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.EnumIds;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.sync.SyncProgress;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -33,34 +33,38 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** One run of a copy drill: its servers, its writer, its copiers, its faults and its cut-over. */
+/**
+ * One run of a copy drill, the fault-injection test of {@code sync}: starts source, target, a writer and the copier processes, injects the
+ * planned faults, cuts over, and verifies the target. A <em>member</em> is one of several copiers that share a copy. The copy is
+ * <em>live</em> once it has caught up and follows the source's writes.
+ */
 public final class CopyExecution implements AutoCloseable {
 
-    private static final Duration LIVE_BOUND = Duration.ofMinutes(2);
-    private static final Duration MAKES_UP_WITHIN = Duration.ofSeconds(10);
-    private static final double ENOUGH_OF_RATE = 0.9;
-    private static final long SAMPLE_NANOS = 100_000_000;
-    private static final long SHOW_NANOS = 1_000_000_000;
+    private static final Duration LIVE_TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration WRITER_CATCH_UP_TIMEOUT = Duration.ofSeconds(10);
+    private static final double MIN_RATE_FRACTION = 0.9;
+    private static final long SAMPLE_INTERVAL_NANOS = 100_000_000;
+    private static final long PROGRESS_INTERVAL_NANOS = 1_000_000_000;
 
     private final CopyDrillSettings settings;
     private final DrillListener listener;
     private final CopyPlan plan;
     private final CopySource source;
     private final CopySide target;
-    private final Waiter waiter = new Waiter(this::now);
+    private final Waiter waiter = new Waiter(this::nowNanos);
     private final Copiers copiers;
-    private final ListReader lists;
-    private final EmptySource emptySource;
-    private final CopyStriker striker;
-    private final List<CopyResult.Struck> struck = new CopyOnWriteArrayList<>();
+    private final ListDuplicateMonitor duplicateMonitor;
+    private final EmptySourceFault emptySourceFault;
+    private final CopyFaultInjector injector;
+    private final List<CopyResult.Struck> injectedFaults = new CopyOnWriteArrayList<>();
     private final List<CopyResult.Kill> kills = new ArrayList<>();
     private final List<CopyResult.Sample> samples = new ArrayList<>();
-    private final List<String> restarts = new ArrayList<>();
-    private final List<String> endings = new ArrayList<>();
-    private final List<String> notLive = new CopyOnWriteArrayList<>();
-    private volatile long origin = System.nanoTime();
-    private long shownAt;
-    private long shownWrites;
+    private final List<String> startFailures = new ArrayList<>();
+    private final List<String> unexpectedExits = new ArrayList<>();
+    private final List<String> liveTimeouts = new CopyOnWriteArrayList<>();
+    private volatile long originNanos = System.nanoTime();
+    private long lastProgressNanos;
+    private long writesAtLastProgress;
     private SyncProgress.Phase lastPhase = SyncProgress.Phase.CONNECTING;
 
     private CopyExecution(
@@ -82,11 +86,11 @@ public final class CopyExecution implements AutoCloseable {
                 () -> source.side().uriForCopier(),
                 target.uriForCopier(),
                 folder,
-                this::sampled,
-                this::ended);
-        this.lists = new ListReader(target);
-        this.emptySource = new EmptySource(source, target, copiers.get(0), waiter, System::currentTimeMillis);
-        this.striker = new CopyStriker(source, target, copiers, emptySource, waiter, this::killed);
+                this::onStateReported,
+                this::onCopierExited);
+        this.duplicateMonitor = new ListDuplicateMonitor(target);
+        this.emptySourceFault = new EmptySourceFault(source, target, copiers.get(0), waiter, System::currentTimeMillis);
+        this.injector = new CopyFaultInjector(source, target, copiers, emptySourceFault, waiter, this::onCopierKilled);
     }
 
     public static CopyResult run(CopyDrillSettings settings, DrillListener listener) throws InterruptedException {
@@ -94,129 +98,138 @@ public final class CopyExecution implements AutoCloseable {
     }
 
     /**
-     * @param copierMain the program that copies
-     * @param beforeJudging changes the target after the cut-over, before the judges run
+     * Runs the drill with hooks for tests.
+     *
+     * @param copierMain the main class of the copier process
+     * @param beforeVerification changes the target after the cut-over, before the final checks
      */
     static CopyResult run(
-            CopyDrillSettings settings, DrillListener listener, Class<?> copierMain, Consumer<CopySide> beforeJudging)
+            CopyDrillSettings settings,
+            DrillListener listener,
+            Class<?> copierMain,
+            Consumer<CopySide> beforeVerification)
             throws InterruptedException {
         CopyPlan plan = CopyPlan.of(settings);
         listener.onPhase("starting servers: " + plan.source().id() + " and "
                 + plan.target().id());
-        CompletableFuture<CopySide> starting = CompletableFuture.supplyAsync(() -> CopySide.start(
+        CompletableFuture<CopySide> targetStartup = CompletableFuture.supplyAsync(() -> CopySide.start(
                 "target",
                 plan.target(),
-                CopySide.SHARDS,
+                CopySide.DEFAULT_SHARDS,
                 false,
                 plan.distances().target(),
                 settings.serverBin(),
                 null));
         try (CopySource source = new CopySource(plan, settings, new Waiter(System::nanoTime));
-                CopySide target = Waiter.join(starting)) {
+                CopySide target = Waiter.join(targetStartup)) {
             Path folder = Files.createTempDirectory("lockstep-drill-");
             try (CopyExecution execution =
                     new CopyExecution(settings, listener, plan, source, target, copierMain, folder)) {
-                List<String> problems = execution.play();
-                return execution.judge(problems, beforeJudging);
+                List<String> injectionFailures = execution.runWorkloadAndFaults();
+                return execution.cutOverAndVerify(injectionFailures, beforeVerification);
             } finally {
-                delete(folder);
+                deleteRecursively(folder);
             }
         } catch (IOException e) {
             throw new UncheckedIOException("No folder for the copier's spool", e);
         } finally {
-            starting.thenAccept(CopySide::close);
+            targetStartup.thenAccept(CopySide::close);
         }
     }
 
-    private static void delete(Path folder) throws IOException {
-        try (Stream<Path> all = Files.walk(folder)) {
-            for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
+    private static void deleteRecursively(Path folder) throws IOException {
+        try (Stream<Path> paths = Files.walk(folder)) {
+            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(path);
             }
         }
     }
 
     /** Nanoseconds since the first copier was started. */
-    private long now() {
-        return System.nanoTime() - origin;
+    private long nowNanos() {
+        return System.nanoTime() - originNanos;
     }
 
-    private synchronized void ended(Copier.Ending ending) {
-        if (ending.begun()) {
-            endings.add(ending.why());
+    private synchronized void onCopierExited(Copier.Exit exit) {
+        if (exit.hadStartedCopying()) {
+            unexpectedExits.add(exit.lastOutput());
         } else {
-            restarts.add(ending.why());
+            startFailures.add(exit.lastOutput());
         }
-        listener.onFault(now(), "the copier ended by itself: " + ending.why());
+        listener.onFault(nowNanos(), "the copier ended by itself: " + exit.lastOutput());
     }
 
     /** Records the kill, and that nothing is copied until the next copier reports its state. */
-    private synchronized void killed(CopierState before) {
-        long at = now();
-        kills.add(new CopyResult.Kill(at, before.phase()));
+    private synchronized void onCopierKilled(CopierState lastState) {
+        long nowNanos = nowNanos();
+        kills.add(new CopyResult.Kill(nowNanos, lastState.phase()));
         lastPhase = SyncProgress.Phase.CONNECTING;
-        samples.add(new CopyResult.Sample(at, lastPhase, 0, 0, source.acknowledged()));
+        samples.add(new CopyResult.Sample(nowNanos, lastPhase, 0, 0, source.acknowledgedCount()));
     }
 
-    private synchronized void sampled() {
-        long now = now();
+    private synchronized void onStateReported() {
+        long nowNanos = nowNanos();
         CopierState state = copiers.state();
-        boolean changed = state.phase() != lastPhase;
+        boolean phaseChanged = state.phase() != lastPhase;
         lastPhase = state.phase();
-        long writes = source.acknowledged();
-        if (changed
+        long writes = source.acknowledgedCount();
+        if (phaseChanged
                 || samples.isEmpty()
-                || now - samples.get(samples.size() - 1).atNanos() > SAMPLE_NANOS) {
-            samples.add(new CopyResult.Sample(now, state.phase(), state.lagBytes(), state.lagMillis(), writes));
+                || nowNanos - samples.get(samples.size() - 1).atNanos() > SAMPLE_INTERVAL_NANOS) {
+            samples.add(new CopyResult.Sample(nowNanos, state.phase(), state.lagBytes(), state.lagMillis(), writes));
         }
-        if (now - shownAt > SHOW_NANOS) {
-            String how = Ids.of(state.phase()) + ", " + state.lagBytes() + " bytes behind"
+        if (nowNanos - lastProgressNanos > PROGRESS_INTERVAL_NANOS) {
+            String description = EnumIds.of(state.phase()) + ", " + state.lagBytes() + " bytes behind"
                     + (state.trouble().isEmpty() ? "" : ", " + state.trouble());
-            listener.onCopy(now, how, (writes - shownWrites) * SHOW_NANOS / (now - shownAt));
-            shownAt = now;
-            shownWrites = writes;
+            listener.onCopy(
+                    nowNanos,
+                    description,
+                    (writes - writesAtLastProgress) * PROGRESS_INTERVAL_NANOS / (nowNanos - lastProgressNanos));
+            lastProgressNanos = nowNanos;
+            writesAtLastProgress = writes;
         }
     }
 
-    /** Writes and strikes until the plan is done, and then pauses the writer. Returns why some faults could not be injected. */
-    private List<String> play() throws InterruptedException {
+    /** Writes and injects faults until the plan is done, and then pauses the writer. Returns why some faults could not be injected. */
+    private List<String> runWorkloadAndFaults() throws InterruptedException {
         listener.onPhase("writing " + settings.keys() + " keys");
         source.fill();
         source.writer().start();
         listener.onPhase("copying");
-        origin = System.nanoTime();
+        originNanos = System.nanoTime();
         copiers.all().forEach(Copier::start);
-        if (hasMembers()) {
-            lists.start();
+        if (hasSeveralMembers()) {
+            duplicateMonitor.start();
         }
-        KnownValues knownValues = source.knownValues();
-        if (knownValues != null) {
-            knownValues.watch(target.deployment().primary());
+        KnownValueMonitor valueMonitor = source.valueMonitor();
+        if (valueMonitor != null) {
+            valueMonitor.start(target.deployment().primary());
         }
-        List<String> problems = new ArrayList<>();
+        List<String> injectionFailures = new ArrayList<>();
         try {
-            playTracks();
+            runTracks();
             // A copier that has lost a connection in the last fault still shows the phase that it had.
-            waiter.holdsWithin(() -> copiers.state().trouble().isEmpty(), LIVE_BOUND);
+            waiter.tryAwait(() -> copiers.state().trouble().isEmpty(), LIVE_TIMEOUT);
             awaitLive(() -> copiers.state().isLive());
         } catch (IllegalStateException e) {
-            problems.add(String.valueOf(e.getMessage()));
+            injectionFailures.add(String.valueOf(e.getMessage()));
         }
-        waiter.holdsWithin(() -> !source.writer().isBehind(), MAKES_UP_WITHIN);
+        waiter.tryAwait(() -> !source.writer().isBehind(), WRITER_CATCH_UP_TIMEOUT);
         source.writer().pause();
-        return problems;
+        return injectionFailures;
     }
 
-    private boolean hasMembers() {
+    private boolean hasSeveralMembers() {
         return settings.members() > 1;
     }
 
-    private void playTracks() throws InterruptedException {
+    /** Runs the plan's tracks (sequences of faults) in parallel. */
+    private void runTracks() throws InterruptedException {
         ExecutorService threads = Executors.newCachedThreadPool(task -> Daemons.create("drill-faults", task));
         try {
             List<Callable<Boolean>> tracks = plan.tracks().stream()
                     .<Callable<Boolean>>map(track -> () -> {
-                        play(track);
+                        runTrack(track);
                         return true;
                     })
                     .toList();
@@ -224,104 +237,110 @@ public final class CopyExecution implements AutoCloseable {
                 track.get();
             }
         } catch (ExecutionException e) {
-            throw e.getCause() instanceof RuntimeException why ? why : new IllegalStateException(e.getCause());
+            throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e.getCause());
         } finally {
             threads.shutdownNow();
             threads.awaitTermination(
-                    LIVE_BOUND.toSeconds(), TimeUnit.SECONDS); // or a fault could start a copier after the end
+                    LIVE_TIMEOUT.toSeconds(), TimeUnit.SECONDS); // or a fault could start a copier after the end
         }
     }
 
-    /** A fault of a member waits for that member. A fault of the servers waits for any, because the others may be struck just then. */
-    private void play(List<Strike> track) throws InterruptedException {
-        for (Strike strike : track) {
+    /**
+     * Injects the faults in order, each once the copy has reached its phase. A member's fault waits for that member. A server fault waits
+     * for any member, because the others may have faults of their own just then.
+     */
+    private void runTrack(List<PlannedFault> track) throws InterruptedException {
+        for (PlannedFault planned : track) {
             List<Copier> awaited =
-                    strike.has(Trait.STRIKES_MEMBER) ? List.of(copiers.get(strike.pick())) : copiers.all();
-            if (strike.moment() == Moment.FULL_COPY) {
-                waiter.holdsWithin(() -> isInFullCopy(awaited.get(0).state(), strike.part()), LIVE_BOUND);
+                    planned.has(Trait.TARGETS_MEMBER) ? List.of(copiers.get(planned.selector())) : copiers.all();
+            if (planned.phase() == InjectionPhase.FULL_COPY) {
+                waiter.tryAwait(
+                        () -> hasCopiedFraction(awaited.get(0).state(), planned.copiedFraction()), LIVE_TIMEOUT);
             } else {
                 awaitLive(
                         () -> awaited.stream().anyMatch(copier -> copier.state().isLive()));
-                TimeUnit.NANOSECONDS.sleep(strike.delay().toNanos());
+                TimeUnit.NANOSECONDS.sleep(planned.delay().toNanos());
             }
             synchronized (this) {
-                listener.onFault(now(), strike.fault().what());
+                listener.onFault(nowNanos(), planned.fault().what());
             }
-            struck.add(striker.strike(strike));
+            injectedFaults.add(injector.inject(planned));
         }
     }
 
-    /** Also true once the copy is past that point. */
-    private boolean isInFullCopy(CopierState state, double part) {
-        boolean far =
-                state.part() >= 0 ? state.part() >= part : state.keys() >= part * settings.keys() / settings.members();
-        return (state.phase() == SyncProgress.Phase.FULL_COPY && far)
+    /** Whether the full copy has reached this fraction, or is already complete. */
+    private boolean hasCopiedFraction(CopierState state, double fraction) {
+        boolean reached = state.part() >= 0
+                ? state.part() >= fraction
+                : state.keys() >= fraction * settings.keys() / settings.members();
+        return (state.phase() == SyncProgress.Phase.FULL_COPY && reached)
                 || state.phase() == SyncProgress.Phase.CATCH_UP
                 || state.phase() == SyncProgress.Phase.LIVE;
     }
 
     private void awaitLive(BooleanSupplier live) throws InterruptedException {
-        if (!waiter.holdsWithin(live, LIVE_BOUND)) {
-            String why = "the copy is not live after " + Words.duration(LIVE_BOUND) + ": " + copiers.state();
-            notLive.add(why);
-            throw new IllegalStateException(why);
+        if (!waiter.tryAwait(live, LIVE_TIMEOUT)) {
+            String message = "the copy is not live after " + Formats.duration(LIVE_TIMEOUT) + ": " + copiers.state();
+            liveTimeouts.add(message);
+            throw new IllegalStateException(message);
         }
     }
 
-    private void judgeKeywise(CopyJudgement judgement, long length) {
-        SourceWithoutPsync refusal = plan.refusal();
-        KnownValues knownValues = source.knownValues();
-        if (refusal == null || knownValues == null) {
+    private void verifyKeyByKeyCopy(CopyVerifier verifier, long lengthNanos) {
+        SourceWithoutPsync restrictions = plan.restrictions();
+        KnownValueMonitor valueMonitor = source.valueMonitor();
+        if (restrictions == null || valueMonitor == null) {
             return;
         }
-        judgement.add(refusal.judge(copiers.get(0).keyByKeyReports()));
-        judgement.add(striker.keywise().finding());
-        judgement.checkValues(knownValues);
+        verifier.add(restrictions.checkChangeDetection(copiers.get(0).keyByKeyReports()));
+        verifier.add(injector.keyByKeyFaults().finding());
+        verifier.checkValues(valueMonitor);
         long rate;
         synchronized (this) {
-            rate = WriteRate.perSecond(samples, length);
+            rate = WriteRate.perSecond(samples, lengthNanos);
         }
-        if (rate < ENOUGH_OF_RATE * settings.rate()) {
-            judgement.doubt("the source took only " + rate + " of " + settings.rate()
+        if (rate < MIN_RATE_FRACTION * settings.rate()) {
+            verifier.markInconclusive("the source took only " + rate + " of " + settings.rate()
                     + " writes per second; use a machine that is less busy, or a lower --rate");
         }
     }
 
-    private void judgeMembers(CopyJudgement judgement, CopierState last) {
-        if (hasMembers()) {
-            judgement.addReading(lists.finding());
-            judgement.add(striker.members().finding());
-            if (last.shards() <= source.side().shards()) {
-                judgement.doubt("no slot has moved to the shard of another member");
+    private void verifyMembers(CopyVerifier verifier, CopierState lastState) {
+        if (hasSeveralMembers()) {
+            verifier.addMonitorFinding(duplicateMonitor.finding());
+            verifier.add(injector.memberFaults().finding());
+            if (lastState.shards() <= source.side().shards()) {
+                verifier.markInconclusive("no slot has moved to the shard of another member");
             }
         }
     }
 
-    private CopyResult judge(List<String> problems, Consumer<CopySide> beforeJudging) throws InterruptedException {
-        long length = now();
+    private CopyResult cutOverAndVerify(List<String> injectionFailures, Consumer<CopySide> beforeVerification)
+            throws InterruptedException {
+        long lengthNanos = nowNanos();
         listener.onPhase("waiting for the copy");
-        boolean inStep = waiter.holdsWithin(() -> copiers.state().inStep(), LIVE_BOUND);
-        long caughtUp = inStep ? (now() - length) / 1_000_000 : -1;
+        boolean inSync = waiter.tryAwait(() -> copiers.state().inStep(), LIVE_TIMEOUT);
+        long catchUpMillis = inSync ? (nowNanos() - lengthNanos) / 1_000_000 : -1;
         CopierState state = copiers.state();
-        CopyJudgement judgement = new CopyJudgement(source, target, waiter);
-        problems.forEach(judgement::doubt);
-        judgement.add(CopyJudge.finding("copiers that gave up", 1L + struck.size(), endings));
-        judgement.add(CopyJudge.finding("copies that did not become live under load", 1, notLive));
-        List<String> behind = inStep ? List.of() : List.of("after " + Words.duration(LIVE_BOUND) + ": " + state);
-        judgement.add(CopyJudge.finding("in step at the end", 1, behind));
-        emptySource.findings().forEach(judgement::add);
+        CopyVerifier verifier = new CopyVerifier(source, target, waiter);
+        injectionFailures.forEach(verifier::markInconclusive);
+        verifier.add(CopyChecks.finding("copiers that gave up", 1L + injectedFaults.size(), unexpectedExits));
+        verifier.add(CopyChecks.finding("copies that did not become live under load", 1, liveTimeouts));
+        List<String> behind = inSync ? List.of() : List.of("after " + Formats.duration(LIVE_TIMEOUT) + ": " + state);
+        verifier.add(CopyChecks.finding("in step at the end", 1, behind));
+        emptySourceFault.findings().forEach(verifier::add);
         listener.onPhase("cutting over");
-        CopyCutOver cutOver = new CopyCutOver(source, target, copiers, waiter, judgement);
-        CopyResult.CutOver ordered = cutOver.run(plan.sourcePauses(), listener);
-        beforeJudging.accept(target);
+        CopyCutOver cutOver = new CopyCutOver(source, target, copiers, waiter, verifier);
+        CopyResult.CutOver cutOverResult = cutOver.run(plan.sourceAllowsPause(), listener);
+        beforeVerification.accept(target);
         listener.onPhase("comparing type by type");
-        Map<String, Held> inTarget = judgement.compare();
-        judgement.checkLedger(inTarget);
+        Map<String, KeyContent> inTarget = verifier.compare();
+        verifier.checkLedger(inTarget);
         listener.onPhase("verifying");
-        judgement.verify();
-        judgeKeywise(judgement, length);
-        judgeMembers(judgement, state);
-        cutOver.judgeRestart();
+        verifier.verify();
+        verifyKeyByKeyCopy(verifier, lengthNanos);
+        verifyMembers(verifier, state);
+        cutOver.checkRestartRefused();
         long fullCopies = copiers.all().stream().mapToLong(Copier::fullCopies).sum();
         List<String> servers = new ArrayList<>();
         source.side().description().forEach(line -> servers.add("source: " + line));
@@ -331,31 +350,31 @@ public final class CopyExecution implements AutoCloseable {
                     settings,
                     source.side().kind(),
                     plan.target(),
-                    length,
+                    lengthNanos,
                     servers,
-                    struck.stream()
+                    injectedFaults.stream()
                             .sorted(Comparator.comparingLong(CopyResult.Struck::fromNanos))
                             .toList(),
                     kills,
-                    restarts,
+                    startFailures,
                     samples,
                     new CopyResult.Figures(
-                            source.acknowledged(),
+                            source.acknowledgedCount(),
                             source.sum(CopyLedger::countUnknown),
                             source.sum(CopyLedger::countRefused),
                             inTarget.size(),
-                            caughtUp,
+                            catchUpMillis,
                             fullCopies),
-                    judgement.findings(),
-                    judgement.verdict(),
+                    verifier.findings(),
+                    verifier.verdict(),
                     plan.distances(),
-                    ordered);
+                    cutOverResult);
         }
     }
 
     @Override
     public void close() {
-        lists.close();
+        duplicateMonitor.close();
         copiers.close();
     }
 }

@@ -1,20 +1,20 @@
 package dev.lockstep.drill.internal.copy;
 
-import static dev.lockstep.drill.internal.faults.Lasting.NO_TIME;
-import static dev.lockstep.drill.internal.faults.Lasting.millis;
+import static dev.lockstep.drill.internal.faults.DurationRange.NO_TIME;
+import static dev.lockstep.drill.internal.faults.DurationRange.millis;
 
 import dev.lockstep.drill.CopyFault;
-import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
-import dev.lockstep.drill.internal.faults.Lasting;
+import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
+import dev.lockstep.drill.internal.faults.DurationRange;
 import java.util.Set;
 
 /**
- * One row for each {@link CopyFault}: how long it lasts, what injects and heals it, and its traits. A fault that needs a certain kind of
- * deployment also has a case in {@link CopyFaultFit}.
+ * Defines each {@link CopyFault} of the copy drill: its duration, the action that injects and heals it, and its traits. A fault that needs
+ * a certain topology also has a case in {@link CopyFaultRequirements}.
  */
 final class CopyFaultTable {
 
-    /** What the plan and the judges must know of a fault. */
+    /** A property of a fault that planning and verification depend on. */
     enum Trait {
         /** The source loses writes that it had acknowledged. */
         LOSES_WRITES,
@@ -26,19 +26,19 @@ final class CopyFaultTable {
         NEEDS_LIVE_COPY,
         /** The source needs proxies between its servers. */
         CUTS_LINKS,
-        /** It strikes the member whose number is the strike's pick, while other faults go on. */
-        STRIKES_MEMBER
+        /** The fault targets one member (one of several copier processes), while other faults continue. */
+        TARGETS_MEMBER
     }
 
-    /** Injects the fault and heals it. Returns what it has struck, in words. */
+    /** Injects the fault and heals it. Returns a description of its target. */
     interface Action {
-        String strike(CopyStriker striker, Strike strike) throws InterruptedException;
+        String inject(CopyFaultInjector injector, PlannedFault strike) throws InterruptedException;
     }
 
-    record Row(Lasting lasting, Action action, Set<Trait> traits) {
+    record Row(DurationRange durationRange, Action action, Set<Trait> traits) {
 
-        private Row with(Trait... all) {
-            return new Row(lasting, action, Set.of(all));
+        private Row with(Trait... newTraits) {
+            return new Row(durationRange, action, Set.of(newTraits));
         }
 
         boolean has(Trait trait) {
@@ -50,48 +50,68 @@ final class CopyFaultTable {
 
     static Row of(CopyFault fault) {
         return switch (fault) {
-            case KILL_COPIER -> row(millis(0, 800), CopyStriker::restartCopier);
-            case CUT_COPIER -> row(NO_TIME, CopyStriker::cut);
+            case KILL_COPIER -> row(millis(0, 800), CopyFaultInjector::restartCopier);
+            case CUT_COPIER -> row(NO_TIME, CopyFaultInjector::killConnections);
             case KILL_SOURCE ->
-                row(millis(500, 3_000), (it, strike) -> it.kill(it.source(), strike))
+                row(millis(500, 3_000), (injector, strike) -> injector.killPrimary(injector.source(), strike))
                         .with(Trait.MAY_FAIL_OVER);
-            case LOSE_SOURCE -> row(millis(200, 1_000), CopyStriker::lose).with(Trait.MAY_FAIL_OVER, Trait.CUTS_LINKS);
+            case LOSE_SOURCE ->
+                row(millis(200, 1_000), CopyFaultInjector::failOverToStaleReplica)
+                        .with(Trait.MAY_FAIL_OVER, Trait.CUTS_LINKS);
             case FREEZE_SOURCE ->
-                row(millis(500, 4_000), (it, strike) -> it.freeze(it.source(), strike))
+                row(millis(500, 4_000), (injector, strike) -> injector.freezeNode(injector.source(), strike))
                         .with(Trait.MAY_FAIL_OVER);
-            case KILL_TARGET -> row(millis(500, 3_000), (it, strike) -> it.kill(it.target(), strike));
-            case LOSE_TARGET -> row(NO_TIME, (it, strike) -> it.rewind(it.target(), strike.pick()));
-            case FREEZE_TARGET -> row(millis(500, 4_000), (it, strike) -> it.freeze(it.target(), strike));
+            case KILL_TARGET ->
+                row(millis(500, 3_000), (injector, strike) -> injector.killPrimary(injector.target(), strike));
+            case LOSE_TARGET ->
+                row(
+                        NO_TIME,
+                        (injector, strike) -> injector.restartWithTruncatedAof(injector.target(), strike.selector()));
+            case FREEZE_TARGET ->
+                row(millis(500, 4_000), (injector, strike) -> injector.freezeNode(injector.target(), strike));
             case MOVE_TARGET_SLOTS ->
-                row(NO_TIME, (it, strike) -> it.move(it.target(), strike.pick()))
+                row(NO_TIME, (injector, strike) -> injector.moveSlots(injector.target(), strike.selector()))
                         .with(Trait.NEEDS_LIVE_COPY);
             case MOVE_SOURCE_SLOTS ->
-                row(NO_TIME, (it, strike) -> it.move(it.source(), strike.pick()))
+                row(NO_TIME, (injector, strike) -> injector.moveSlots(injector.source(), strike.selector()))
                         .with(Trait.NEEDS_LIVE_COPY);
-            case REWIND_SOURCE -> row(NO_TIME, CopyStriker::rewindSource).with(Trait.LOSES_WRITES);
+            case REWIND_SOURCE -> row(NO_TIME, CopyFaultInjector::rewindSource).with(Trait.LOSES_WRITES);
             case EMPTY_SOURCE ->
-                row(millis(1_000, 5_000), CopyStriker::empty)
+                row(millis(1_000, 5_000), CopyFaultInjector::emptySourcePrimary)
                         .with(Trait.LOSES_WRITES, Trait.STOPS_WRITES, Trait.NEEDS_LIVE_COPY);
-            case EXCHANGE_SOURCE -> row(NO_TIME, CopyStriker::exchange).with(Trait.STOPS_WRITES);
-            case BREAK_FEED -> row(NO_TIME, (it, strike) -> it.keywise().breakFeed(strike.pick()));
+            case EXCHANGE_SOURCE ->
+                row(NO_TIME, CopyFaultInjector::exchangeSource).with(Trait.STOPS_WRITES);
+            case BREAK_FEED ->
+                row(NO_TIME, (injector, strike) -> injector.keyByKeyFaults().breakFeed(strike.selector()));
             case FLUSH_SOURCE ->
-                row(NO_TIME, (it, strike) -> it.keywise().flush(strike.pick())).with(Trait.LOSES_WRITES);
-            case SWAP_SOURCE -> row(NO_TIME, (it, strike) -> it.keywise().swap(strike.pick()));
+                row(NO_TIME, (injector, strike) -> injector.keyByKeyFaults().flush(strike.selector()))
+                        .with(Trait.LOSES_WRITES);
+            case SWAP_SOURCE ->
+                row(NO_TIME, (injector, strike) -> injector.keyByKeyFaults().swap(strike.selector()));
             case KILL_MEMBER ->
-                row(millis(0, 800), (it, strike) -> it.members().kill(strike)).with(Trait.STRIKES_MEMBER);
+                row(
+                                millis(0, 800),
+                                (injector, strike) -> injector.memberFaults().kill(strike))
+                        .with(Trait.TARGETS_MEMBER);
             case REPLACE_MEMBER ->
-                row(millis(0, 800), (it, strike) -> it.members().replace(strike))
-                        .with(Trait.STRIKES_MEMBER);
+                row(
+                                millis(0, 800),
+                                (injector, strike) -> injector.memberFaults().replace(strike))
+                        .with(Trait.TARGETS_MEMBER);
             case FREEZE_MEMBER ->
-                row(millis(500, 4_000), (it, strike) -> it.members().freeze(strike))
-                        .with(Trait.STRIKES_MEMBER);
+                row(
+                                millis(500, 4_000),
+                                (injector, strike) -> injector.memberFaults().freeze(strike))
+                        .with(Trait.TARGETS_MEMBER);
             case SUPERSEDE_MEMBER ->
-                row(millis(0, 1_500), (it, strike) -> it.members().supersede(strike))
-                        .with(Trait.STRIKES_MEMBER);
+                row(
+                                millis(0, 1_500),
+                                (injector, strike) -> injector.memberFaults().supersede(strike))
+                        .with(Trait.TARGETS_MEMBER);
         };
     }
 
-    private static Row row(Lasting lasting, Action action) {
-        return new Row(lasting, action, Set.of());
+    private static Row row(DurationRange durationRange, Action action) {
+        return new Row(durationRange, action, Set.of());
     }
 }

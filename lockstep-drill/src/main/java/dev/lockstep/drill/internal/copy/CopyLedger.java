@@ -11,44 +11,45 @@ final class CopyLedger {
     /**
      * How much a counter has grown.
      *
-     * @param surely what was acknowledged
-     * @param perhaps what may have been applied, beyond that
+     * @param acknowledged what was acknowledged
+     * @param uncertain what may have been applied, beyond that
      */
-    record Sum(long surely, long perhaps) {}
+    record CounterTotal(long acknowledged, long uncertain) {}
 
-    private final Map<String, Sum> sums = new HashMap<>();
+    private final Map<String, CounterTotal> counterTotals = new HashMap<>();
     private final Set<String> pushed = new HashSet<>();
-    private final Set<String> perhapsPushed = new HashSet<>();
-    private long acknowledged;
-    private long refused;
-    private long unknown;
+    private final Set<String> possiblyPushed = new HashSet<>();
+    private long acknowledgedCount;
+    private long refusedCount;
+    private long unknownCount;
 
-    synchronized void acknowledged(CopyWrite write) {
-        acknowledged++;
-        write.counts().forEach(count -> add(count, count.by(), 0));
+    synchronized void recordAcknowledged(CopyWrite write) {
+        acknowledgedCount++;
+        write.increments().forEach(increment -> add(increment, increment.amount(), 0));
         pushed.addAll(write.pushed());
     }
 
     /** The source refused the write, or the client did not send it. */
-    synchronized void refused() {
-        refused++;
+    synchronized void recordRefused() {
+        refusedCount++;
     }
 
-    synchronized void unknown(CopyWrite write) {
-        unknown++;
-        write.counts().forEach(count -> add(count, 0, count.by()));
-        perhapsPushed.addAll(write.pushed());
+    synchronized void recordUnknown(CopyWrite write) {
+        unknownCount++;
+        write.increments().forEach(increment -> add(increment, 0, increment.amount()));
+        possiblyPushed.addAll(write.pushed());
     }
 
-    private void add(CopyWrite.Count count, long surely, long perhaps) {
-        sums.merge(
-                count.key(),
-                new Sum(surely, perhaps),
-                (one, other) -> new Sum(one.surely() + other.surely(), one.perhaps() + other.perhaps()));
+    private void add(CopyWrite.Increment increment, long acknowledgedAmount, long uncertainAmount) {
+        counterTotals.merge(
+                increment.key(),
+                new CounterTotal(acknowledgedAmount, uncertainAmount),
+                (one, other) -> new CounterTotal(
+                        one.acknowledged() + other.acknowledged(), one.uncertain() + other.uncertain()));
     }
 
-    synchronized Map<String, Sum> sums() {
-        return Map.copyOf(sums);
+    synchronized Map<String, CounterTotal> counterTotals() {
+        return Map.copyOf(counterTotals);
     }
 
     /** Elements that are in lists. */
@@ -57,19 +58,19 @@ final class CopyLedger {
     }
 
     /** Elements that may be in lists. */
-    synchronized Set<String> perhapsPushed() {
-        return Set.copyOf(perhapsPushed);
+    synchronized Set<String> possiblyPushed() {
+        return Set.copyOf(possiblyPushed);
     }
 
     synchronized long countAcknowledged() {
-        return acknowledged;
+        return acknowledgedCount;
     }
 
     synchronized long countRefused() {
-        return refused;
+        return refusedCount;
     }
 
     synchronized long countUnknown() {
-        return unknown;
+        return unknownCount;
     }
 }

@@ -15,256 +15,277 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The plan of a copy drill: the kinds of deployments, their distances, and which fault strikes when. It depends only on the settings.
- * Each fault waits until the deployments have recovered from the one before in its {@linkplain #tracks track}.
+ * The plan of a copy drill, derived only from its settings: the topologies of source and target, and which fault is injected when. Each
+ * fault waits until the deployments have recovered from the previous one in its {@linkplain #tracks track}.
  *
- * @param refusal null if the source allows PSYNC
+ * @param distances the round-trip times between the copier process and each side
+ * @param restrictions how the source refuses PSYNC; null if it allows PSYNC
  */
 record CopyPlan(
         Kind source,
         Kind target,
         Distances distances,
-        List<Strike> strikes,
-        @Nullable SourceWithoutPsync refusal) {
+        List<PlannedFault> faults,
+        @Nullable SourceWithoutPsync restrictions) {
 
-    /** When a strike comes. */
-    enum Moment {
+    /** The phase of the copy in which a fault is injected. */
+    enum InjectionPhase {
         /** While the snapshot is being copied. */
         FULL_COPY,
-        /** While the target follows. */
+        /** While the target follows the source's writes. */
         LIVE
     }
 
     /**
-     * One fault, and its moment.
+     * One fault, and when to inject it.
      *
-     * @param part how much of the full copy must be done first; unused while live
+     * @param copiedFraction how much of the full copy must be done first; unused while live
      * @param delay how long the copy must be live first; unused during a full copy
-     * @param lasting how long the fault lasts, or the pause before the next copier starts
-     * @param pick which of several possible victims
-     * @param killsToo whether the copier is killed in the middle of it
+     * @param duration how long the fault lasts, or the pause before the next copier starts
+     * @param selector selects one of the possible targets; for a fault of one of several copiers, its index
+     * @param alsoKillsCopier whether the copier is killed in the middle of the fault
      */
-    record Strike(
-            CopyFault fault, Moment moment, double part, Duration delay, Duration lasting, int pick, boolean killsToo) {
+    record PlannedFault(
+            CopyFault fault,
+            InjectionPhase phase,
+            double copiedFraction,
+            Duration delay,
+            Duration duration,
+            int selector,
+            boolean alsoKillsCopier) {
 
         boolean has(Trait trait) {
             return CopyFaultTable.of(fault).has(trait);
         }
     }
 
-    private static final int MILLIS_PER_STRIKE = 10_000;
-    private static final Duration ROUND = Duration.ofSeconds(20);
-    private static final Duration BEYOND_THE_LEASE = Duration.ofMillis(10_500);
-    private static final int BROKEN_FEEDS = 10;
+    private static final int MILLIS_PER_FAULT = 10_000;
+    private static final Duration ROUND_DURATION = Duration.ofSeconds(20);
+    private static final Duration LONGER_THAN_LEASE = Duration.ofMillis(10_500);
+    private static final int BREAK_FEED_COUNT = 10;
     private static final List<Kind> KINDS = List.of(Kind.STANDALONE, Kind.SENTINEL, Kind.CLUSTER);
-    private static final int[] DISTANCE_MILLIS = {0, 30, 150};
+    private static final int[] ROUND_TRIP_MILLIS = {0, 30, 150};
 
     /** With this number, the seeds 1 to 20 have each pair of distances at least twice. */
-    private static final long SETTING_SALT = 0x507327a0000L;
+    private static final long ENVIRONMENT_SEED_SALT = 0x507327a0000L;
 
     CopyPlan {
-        strikes = List.copyOf(strikes);
+        faults = List.copyOf(faults);
     }
 
     static CopyPlan of(CopyDrillSettings settings) {
         SplittableRandom random = new SplittableRandom(settings.seed());
         // A generator of its own, because a further draw from the other would change the faults of every seed.
-        SplittableRandom setting = new SplittableRandom(settings.seed() ^ SETTING_SALT);
-        Distances distances = new Distances(distance(setting), distance(setting));
+        SplittableRandom environmentRandom = new SplittableRandom(settings.seed() ^ ENVIRONMENT_SEED_SALT);
+        Distances distances = new Distances(randomRoundTrip(environmentRandom), randomRoundTrip(environmentRandom));
         if (settings.members() > 1) {
-            return ofMembers(settings, random);
+            return withMembers(settings, random);
         }
         if (settings.changes() != null) {
-            boolean renamed = settings.seed() % 2 == 0;
-            SourceWithoutPsync refusal = new SourceWithoutPsync(settings.changes(), renamed, setting.nextBoolean());
-            return withoutPsync(settings, distances, refusal, random);
+            boolean commandsRenamed = settings.seed() % 2 == 0;
+            SourceWithoutPsync restrictions =
+                    new SourceWithoutPsync(settings.changes(), commandsRenamed, environmentRandom.nextBoolean());
+            return withoutPsync(settings, distances, restrictions, random);
         }
         Kind source;
         Kind target;
         do {
-            source = settings.source() != null ? settings.source() : any(random);
-            target = settings.target() != null ? settings.target() : any(random);
-        } while (!suits(settings, source, target));
-        List<Strike> strikes = new ArrayList<>();
-        List<CopyFault> deck = new ArrayList<>();
-        int count = (int) Math.max(1, settings.duration().toMillis() / MILLIS_PER_STRIKE);
+            source = settings.source() != null ? settings.source() : randomKind(random);
+            target = settings.target() != null ? settings.target() : randomKind(random);
+        } while (!isSuitable(settings, source, target));
+        List<PlannedFault> faults = new ArrayList<>();
+        List<CopyFault> remaining = new ArrayList<>();
+        int count = (int) Math.max(1, settings.duration().toMillis() / MILLIS_PER_FAULT);
         int kills = 0;
         for (int i = 0; i < count; i++) {
-            if (deck.isEmpty()) {
+            if (remaining.isEmpty()) {
                 // draw without replacement, so that every fault comes soon
-                deck.addAll(fitting(settings, source, target));
+                remaining.addAll(applicableFaults(settings, source, target));
             }
-            CopyFault fault = deck.remove(random.nextInt(deck.size()));
-            boolean early = fault == CopyFault.KILL_COPIER
+            CopyFault fault = remaining.remove(random.nextInt(remaining.size()));
+            boolean duringFullCopy = fault == CopyFault.KILL_COPIER
                     ? kills++ % 2 == 0
                     : !CopyFaultTable.of(fault).has(Trait.NEEDS_LIVE_COPY) && random.nextInt(4) == 0;
-            strikes.add(strike(
+            faults.add(planFault(
                     fault,
-                    early ? Moment.FULL_COPY : Moment.LIVE,
+                    duringFullCopy ? InjectionPhase.FULL_COPY : InjectionPhase.LIVE,
                     settings.faults().contains(CopyFault.KILL_COPIER),
                     random));
         }
-        strikes.sort(Comparator.comparing(Strike::moment).thenComparing(Strike::part));
-        return new CopyPlan(source, target, distances, strikes, null);
+        faults.sort(Comparator.comparing(PlannedFault::phase).thenComparing(PlannedFault::copiedFraction));
+        return new CopyPlan(source, target, distances, faults, null);
     }
 
-    private static Duration distance(SplittableRandom random) {
-        return Duration.ofMillis(DISTANCE_MILLIS[random.nextInt(DISTANCE_MILLIS.length)]);
+    private static Duration randomRoundTrip(SplittableRandom random) {
+        return Duration.ofMillis(ROUND_TRIP_MILLIS[random.nextInt(ROUND_TRIP_MILLIS.length)]);
     }
 
     /**
-     * The seeds take turns, so that a few consecutive ones cover every kind of source: even seeds rename PSYNC away, odd ones refuse it by
-     * ACL and have a failover, and every third pair of seeds has a cluster.
+     * Plans a drill whose source refuses PSYNC. A few consecutive seeds cover every kind of source: even seeds disable PSYNC with
+     * rename-command, odd ones deny it by ACL and have a failover, and every third pair of seeds has a cluster.
      */
     private static CopyPlan withoutPsync(
-            CopyDrillSettings settings, Distances distances, SourceWithoutPsync refusal, SplittableRandom random) {
-        boolean renamed = refusal.renamed();
+            CopyDrillSettings settings, Distances distances, SourceWithoutPsync restrictions, SplittableRandom random) {
+        boolean commandsRenamed = restrictions.commandsRenamed();
         boolean sharded = Math.floorDiv(settings.seed() - 1, 2) % 3 == 0;
-        List<CopyFault> deck = new ArrayList<>(Collections.nCopies(BROKEN_FEEDS, CopyFault.BREAK_FEED));
-        deck.addAll(List.of(CopyFault.FLUSH_SOURCE, CopyFault.KILL_COPIER));
-        deck.addAll(
+        List<CopyFault> remaining = new ArrayList<>(Collections.nCopies(BREAK_FEED_COUNT, CopyFault.BREAK_FEED));
+        remaining.addAll(List.of(CopyFault.FLUSH_SOURCE, CopyFault.KILL_COPIER));
+        remaining.addAll(
                 sharded
                         ? List.of(CopyFault.MOVE_SOURCE_SLOTS, CopyFault.MOVE_SOURCE_SLOTS)
                         : List.of(CopyFault.SWAP_SOURCE));
-        if (!renamed) {
-            deck.add(CopyFault.KILL_SOURCE);
+        if (!commandsRenamed) {
+            remaining.add(CopyFault.KILL_SOURCE);
         }
         // The pauses take half of the duration, and the faults themselves about as long.
-        Duration pause = settings.duration().dividedBy(2L * deck.size());
-        List<Strike> strikes = new ArrayList<>();
-        while (!deck.isEmpty()) {
-            strikes.add(new Strike(
-                    deck.remove(random.nextInt(deck.size())),
-                    Moment.LIVE,
+        Duration pause = settings.duration().dividedBy(2L * remaining.size());
+        List<PlannedFault> faults = new ArrayList<>();
+        while (!remaining.isEmpty()) {
+            faults.add(new PlannedFault(
+                    remaining.remove(random.nextInt(remaining.size())),
+                    InjectionPhase.LIVE,
                     0,
                     pause.multipliedBy(20L + random.nextInt(160)).dividedBy(100),
                     Duration.ofMillis(random.nextInt(800)),
                     random.nextInt(1_000),
                     false));
         }
-        Kind single = renamed ? Kind.STANDALONE : Kind.SENTINEL;
-        return new CopyPlan(sharded ? Kind.CLUSTER : single, Kind.STANDALONE, distances, strikes, refusal);
+        Kind unshardedKind = commandsRenamed ? Kind.STANDALONE : Kind.SENTINEL;
+        return new CopyPlan(sharded ? Kind.CLUSTER : unshardedKind, Kind.STANDALONE, distances, faults, restrictions);
     }
 
     /**
-     * The successor of a member waits 10 s for its lease. So the faults of a round overlap: three members are taken away 4 s apart, the
-     * last after a freeze, while the servers have theirs. Every fourth seed has Sentinels as the target, and every third a far target.
+     * Plans a drill with several members (copier processes that share the copy). A replacement waits 10 s for its predecessor's lease to
+     * expire, so the faults of a round overlap: three members are taken down 4 s apart, the last after a freeze, while the servers have
+     * their own faults. Every fourth seed has a Sentinel target, and every third adds latency to the target.
      */
-    private static CopyPlan ofMembers(CopyDrillSettings settings, SplittableRandom random) {
-        List<Strike> strikes = new ArrayList<>();
-        for (long round = 0; round < Math.max(1, settings.duration().dividedBy(ROUND)); round++) {
-            int first = random.nextInt(settings.members());
-            List<CopyFault> deck = new ArrayList<>(
+    private static CopyPlan withMembers(CopyDrillSettings settings, SplittableRandom random) {
+        List<PlannedFault> faults = new ArrayList<>();
+        for (long round = 0; round < Math.max(1, settings.duration().dividedBy(ROUND_DURATION)); round++) {
+            int firstMember = random.nextInt(settings.members());
+            List<CopyFault> remaining = new ArrayList<>(
                     List.of(CopyFault.KILL_MEMBER, CopyFault.REPLACE_MEMBER, CopyFault.SUPERSEDE_MEMBER));
-            for (int turn = 0; !deck.isEmpty(); turn++) {
-                CopyFault fault = deck.remove(random.nextInt(deck.size()));
-                int member = (first + turn) % settings.members();
-                long delay = 4_000L * turn + random.nextInt(1_000);
-                if (deck.isEmpty()) {
+            for (int turn = 0; !remaining.isEmpty(); turn++) {
+                CopyFault fault = remaining.remove(random.nextInt(remaining.size()));
+                int member = (firstMember + turn) % settings.members();
+                long delayMillis = 4_000L * turn + random.nextInt(1_000);
+                if (remaining.isEmpty()) {
                     // One freeze in three outlasts the lease, with nobody to take over.
-                    Duration frozen =
-                            random.nextInt(3) == 0 ? BEYOND_THE_LEASE : lasting(CopyFault.FREEZE_MEMBER, random);
-                    strikes.add(new Strike(
-                            CopyFault.FREEZE_MEMBER, Moment.LIVE, 0, Duration.ofMillis(200), frozen, member, false));
-                    delay = Math.max(500, delay - frozen.toMillis());
+                    Duration freezeDuration = random.nextInt(3) == 0
+                            ? LONGER_THAN_LEASE
+                            : randomDuration(CopyFault.FREEZE_MEMBER, random);
+                    faults.add(new PlannedFault(
+                            CopyFault.FREEZE_MEMBER,
+                            InjectionPhase.LIVE,
+                            0,
+                            Duration.ofMillis(200),
+                            freezeDuration,
+                            member,
+                            false));
+                    delayMillis = Math.max(500, delayMillis - freezeDuration.toMillis());
                 }
-                Moment moment = round == 0 && turn == 0 && random.nextInt(3) == 0 ? Moment.FULL_COPY : Moment.LIVE;
-                strikes.add(new Strike(
+                InjectionPhase phase = round == 0 && turn == 0 && random.nextInt(3) == 0
+                        ? InjectionPhase.FULL_COPY
+                        : InjectionPhase.LIVE;
+                faults.add(new PlannedFault(
                         fault,
-                        moment,
+                        phase,
                         random.nextDouble(0.05, 0.9),
-                        Duration.ofMillis(delay),
-                        lasting(fault, random),
+                        Duration.ofMillis(delayMillis),
+                        randomDuration(fault, random),
                         member,
                         false));
             }
-            deck.addAll(List.of(
+            remaining.addAll(List.of(
                     CopyFault.KILL_SOURCE,
                     CopyFault.KILL_TARGET,
                     CopyFault.MOVE_SOURCE_SLOTS,
                     CopyFault.MOVE_SOURCE_SLOTS));
-            while (!deck.isEmpty()) {
-                strikes.add(strike(deck.remove(random.nextInt(deck.size())), Moment.LIVE, false, random));
+            while (!remaining.isEmpty()) {
+                faults.add(planFault(
+                        remaining.remove(random.nextInt(remaining.size())), InjectionPhase.LIVE, false, random));
             }
         }
         Kind target = settings.seed() % 4 == 0 ? Kind.SENTINEL : Kind.CLUSTER;
-        Duration far = Duration.ofMillis(settings.seed() % 3 == 0 ? DISTANCE_MILLIS[1] : 0);
-        return new CopyPlan(Kind.CLUSTER, target, new Distances(Duration.ZERO, far), strikes, null);
+        Duration targetRoundTrip = Duration.ofMillis(settings.seed() % 3 == 0 ? ROUND_TRIP_MILLIS[1] : 0);
+        return new CopyPlan(Kind.CLUSTER, target, new Distances(Duration.ZERO, targetRoundTrip), faults, null);
     }
 
-    private static Duration lasting(CopyFault fault, SplittableRandom random) {
-        return CopyFaultTable.of(fault).lasting().draw(random);
+    private static Duration randomDuration(CopyFault fault, SplittableRandom random) {
+        return CopyFaultTable.of(fault).durationRange().draw(random);
     }
 
-    /** The strikes of each member, and those of the servers. The tracks run side by side. */
-    List<List<Strike>> tracks() {
-        return List.copyOf(strikes.stream()
-                .collect(Collectors.groupingBy(strike -> strike.has(Trait.STRIKES_MEMBER) ? strike.pick() : -1))
+    /** Splits the faults into tracks, which run in parallel: one sequence for each member, and one (group -1) for all other faults. */
+    List<List<PlannedFault>> tracks() {
+        return List.copyOf(faults.stream()
+                .collect(Collectors.groupingBy(planned -> planned.has(Trait.TARGETS_MEMBER) ? planned.selector() : -1))
                 .values());
     }
 
-    private static Kind any(SplittableRandom random) {
+    private static Kind randomKind(SplittableRandom random) {
         return KINDS.get(random.nextInt(KINDS.size()));
     }
 
     /** Whether a chosen fault applies to these kinds. If a kill is the only fault, the seed must pick a kind with failovers. */
-    private static boolean suits(CopyDrillSettings settings, Kind source, Kind target) {
-        boolean alone = settings.faults().size() == 1;
-        boolean cannotFailOver = alone
+    private static boolean isSuitable(CopyDrillSettings settings, Kind source, Kind target) {
+        boolean singleFault = settings.faults().size() == 1;
+        boolean cannotFailOver = singleFault
                 && ((settings.faults().contains(CopyFault.KILL_SOURCE)
                                 && settings.source() == null
                                 && source == Kind.STANDALONE)
                         || (settings.faults().contains(CopyFault.KILL_TARGET)
                                 && settings.target() == null
                                 && target == Kind.STANDALONE));
-        return !cannotFailOver && !fitting(settings, source, target).isEmpty();
+        return !cannotFailOver && !applicableFaults(settings, source, target).isEmpty();
     }
 
-    private static List<CopyFault> fitting(CopyDrillSettings settings, Kind source, Kind target) {
+    private static List<CopyFault> applicableFaults(CopyDrillSettings settings, Kind source, Kind target) {
         return settings.faults().stream()
-                .filter(fault -> CopyFaultFit.fits(fault, source, target))
+                .filter(fault -> CopyFaultRequirements.isApplicable(fault, source, target))
                 .sorted()
                 .toList();
     }
 
-    private static Strike strike(CopyFault fault, Moment moment, boolean mayKill, SplittableRandom random) {
-        Duration lasting = lasting(fault, random);
-        return new Strike(
+    private static PlannedFault planFault(
+            CopyFault fault, InjectionPhase phase, boolean mayKillCopier, SplittableRandom random) {
+        Duration duration = randomDuration(fault, random);
+        return new PlannedFault(
                 fault,
-                moment,
+                phase,
                 0.05 + 0.85 * random.nextDouble(),
                 Duration.ofMillis(200L + random.nextInt(2_000)),
-                lasting,
+                duration,
                 random.nextInt(1_000),
-                fault != CopyFault.KILL_COPIER && mayKill && random.nextInt(3) == 0);
+                fault != CopyFault.KILL_COPIER && mayKillCopier && random.nextInt(3) == 0);
     }
 
-    /** The kind of the next source: any kind to which all remaining faults apply. */
-    Kind sourceAfter(Strike exchange) {
-        List<Strike> later = strikes.subList(strikes.indexOf(exchange) + 1, strikes.size());
+    /** The topology of the source that replaces the current one: any to which all remaining faults apply. */
+    Kind sourceAfter(PlannedFault exchange) {
+        List<PlannedFault> later = faults.subList(faults.indexOf(exchange) + 1, faults.size());
         List<Kind> possible = KINDS.stream()
-                .filter(kind -> later.stream().allMatch(strike -> CopyFaultFit.fits(strike.fault(), kind, target)))
+                .filter(kind -> later.stream()
+                        .allMatch(planned -> CopyFaultRequirements.isApplicable(planned.fault(), kind, target)))
                 .toList();
-        return possible.get(exchange.pick() % possible.size());
+        return possible.get(exchange.selector() % possible.size());
     }
 
-    /** A cluster refuses commands across slots. A far cluster as the target can take only a few of them per second. */
-    CopyWorkload.Slots slots(Kind ofSource) {
-        if (ofSource == Kind.CLUSTER) {
-            return CopyWorkload.Slots.SHARED;
+    /** A cluster source refuses cross-slot commands. A cluster target with high latency can apply only a few of them per second. */
+    CopyWorkload.SlotLayout slotLayout(Kind sourceKind) {
+        if (sourceKind == Kind.CLUSTER) {
+            return CopyWorkload.SlotLayout.SHARED;
         }
         return target == Kind.CLUSTER && !distances.target().isZero()
-                ? CopyWorkload.Slots.MOSTLY_SHARED
-                : CopyWorkload.Slots.ANY;
+                ? CopyWorkload.SlotLayout.MOSTLY_SHARED
+                : CopyWorkload.SlotLayout.ANY;
     }
 
     /** Whether the source lets the copier pause its writes. */
-    boolean sourcePauses() {
-        return refusal == null || refusal.pauses();
+    boolean sourceAllowsPause() {
+        return restrictions == null || restrictions.allowsPause();
     }
 
     /** Whether any of the faults has this trait. */
     boolean has(Trait trait) {
-        return strikes.stream().anyMatch(strike -> strike.has(trait));
+        return faults.stream().anyMatch(planned -> planned.has(trait));
     }
 }

@@ -16,25 +16,25 @@ import org.jspecify.annotations.Nullable;
 final class CopySide implements AutoCloseable {
 
     static final String PASSWORD = "drill";
-    static final int SHARDS = 3;
-    private static final String TIMEOUTS = "?connectTimeout=3s&socketTimeout=2s";
+    static final int DEFAULT_SHARDS = 3;
+    private static final String TIMEOUT_QUERY = "?connectTimeout=3s&socketTimeout=2s";
 
     private final String name;
     private final Kind kind;
     private final int shards;
     private final LocalDeployment deployment;
-    private final Duration distance;
-    private final @Nullable SourceWithoutPsync refusal;
+    private final Duration roundTrip;
+    private final @Nullable SourceWithoutPsync restrictions;
 
     private CopySide(
             String name,
             Kind kind,
             int shards,
             LocalDeployment deployment,
-            Duration distance,
-            @Nullable SourceWithoutPsync refusal) {
-        this.distance = distance;
-        this.refusal = refusal;
+            Duration roundTrip,
+            @Nullable SourceWithoutPsync restrictions) {
+        this.roundTrip = roundTrip;
+        this.restrictions = restrictions;
         this.name = name;
         this.kind = kind;
         this.shards = kind == Kind.CLUSTER ? shards : 1;
@@ -42,41 +42,43 @@ final class CopySide implements AutoCloseable {
     }
 
     /**
-     * @param shards how many it has if it is a cluster
-     * @param links whether the links between its servers can be cut
-     * @param distance the round trip to each of its servers, for a client that does not bypass it
-     * @param refusal null if the servers allow PSYNC
+     * Starts the servers.
+     *
+     * @param shards the number of shards, if it is a cluster
+     * @param proxied whether the servers run behind proxies, so that the links between them can be cut
+     * @param roundTrip the simulated round-trip time to each server, for a client that does not bypass it
+     * @param restrictions how the servers refuse PSYNC; null if they allow it
      */
     static CopySide start(
             String name,
             Kind kind,
             int shards,
-            boolean links,
-            Duration distance,
+            boolean proxied,
+            Duration roundTrip,
             @Nullable Path serverBin,
-            @Nullable SourceWithoutPsync refusal) {
-        LocalRedis plan = switch (kind) {
+            @Nullable SourceWithoutPsync restrictions) {
+        LocalRedis builder = switch (kind) {
             case STANDALONE -> LocalRedis.standalone();
             case SENTINEL -> LocalRedis.sentinel().quickDemotion(true);
             case CLUSTER -> LocalRedis.cluster().shards(shards).replicas(1);
         };
-        plan.password(PASSWORD).links(links || !distance.isZero());
+        builder.password(PASSWORD).links(proxied || !roundTrip.isZero());
         if (serverBin != null) {
-            plan.serverBin(serverBin);
+            builder.serverBin(serverBin);
         }
-        if (refusal != null) {
-            refusal.configure(plan, PASSWORD);
+        if (restrictions != null) {
+            restrictions.configure(builder, PASSWORD);
         }
-        LocalDeployment deployment = plan.start();
-        if (!distance.isZero()) {
-            deployment.distance(distance);
+        LocalDeployment deployment = builder.start();
+        if (!roundTrip.isZero()) {
+            deployment.distance(roundTrip);
         }
-        return new CopySide(name, kind, shards, deployment, distance, refusal);
+        return new CopySide(name, kind, shards, deployment, roundTrip, restrictions);
     }
 
-    /** Ends the distance, which would only delay the judges. */
-    void comeNear() {
-        if (!distance.isZero()) {
+    /** Removes the simulated latency, which would only slow down the final checks. */
+    void removeLatency() {
+        if (!roundTrip.isZero()) {
             deployment.distance(Duration.ZERO);
         }
     }
@@ -87,20 +89,20 @@ final class CopySide implements AutoCloseable {
 
     /** Null if the servers allow PSYNC. */
     @Nullable
-    SourceWithoutPsync refusal() {
-        return refusal;
+    SourceWithoutPsync restrictions() {
+        return restrictions;
     }
 
     String uriForCopier() {
-        return refusal == null ? uri() : uri().replace("://:", "://" + SourceWithoutPsync.USER + ":");
+        return restrictions == null ? uri() : uri().replace("://:", "://" + SourceWithoutPsync.USER + ":");
     }
 
     /** The URI of the default user, with timeouts long enough for a process that has just started on a busy machine. */
     String uri() {
         String uri = deployment.uri();
-        int name = uri.indexOf('#');
-        String address = name < 0 ? uri : uri.substring(0, name);
-        return address + TIMEOUTS + (name < 0 ? "" : uri.substring(name));
+        int fragmentStart = uri.indexOf('#');
+        String address = fragmentStart < 0 ? uri : uri.substring(0, fragmentStart);
+        return address + TIMEOUT_QUERY + (fragmentStart < 0 ? "" : uri.substring(fragmentStart));
     }
 
     Kind kind() {
@@ -119,42 +121,44 @@ final class CopySide implements AutoCloseable {
     /** The servers and their settings that are not defaults, one line each. */
     List<String> description() {
         List<String> lines = new ArrayList<>();
-        int each = deployment.dataNodes().size() / shards() - 1;
-        String replicas = each + (each == 1 ? " replica" : " replicas");
+        int replicasPerShard = deployment.dataNodes().size() / shards() - 1;
+        String replicas = replicasPerShard + (replicasPerShard == 1 ? " replica" : " replicas");
         lines.add(deployment.serverVersion() + ", "
                 + switch (kind) {
                     case STANDALONE -> "one server";
                     case SENTINEL -> "1 primary, " + replicas + ", 3 Sentinels, quorum 2";
                     case CLUSTER -> "a cluster of " + shards + " shards, each of 1 primary and " + replicas;
                 }
-                + (refusal == null ? "" : refusal.renamed() ? "; PSYNC is renamed away" : "; an ACL refuses PSYNC"));
+                + (restrictions == null
+                        ? ""
+                        : restrictions.commandsRenamed() ? "; PSYNC is renamed away" : "; an ACL refuses PSYNC"));
         lines.addAll(deployment.nonDefaultSettings());
         return lines;
     }
 
     /** A field of a server's INFO replication; empty if it is missing. */
-    static String replication(LocalServer server, String field) {
+    static String replicationField(LocalServer server, String field) {
         InfoText info = new InfoText(String.valueOf(server.command("INFO", "replication")));
         return Objects.requireNonNullElse(info.field(field), "");
     }
 
     private static boolean isPrimary(LocalServer server) {
-        return replication(server, "role").equals("master");
+        return replicationField(server, "role").equals("master");
     }
 
-    /** The primary that a fault with this random number strikes. */
-    LocalServer primary(int pick) {
+    /** Selects a primary by a fault's random number. */
+    LocalServer primary(int selector) {
         List<LocalServer> primaries = deployment.primaries();
-        return primaries.get(pick % primaries.size());
+        return primaries.get(selector % primaries.size());
     }
 
     /** Whether every shard has one primary, which answers, and every other data node follows one and is in sync. */
-    boolean isWhole() {
+    boolean isHealthy() {
         int primaries = 0;
         for (LocalServer node : deployment.dataNodes()) {
             if (isPrimary(node)) {
                 primaries++;
-            } else if (!replication(node, "master_link_status").equals("up")) {
+            } else if (!replicationField(node, "master_link_status").equals("up")) {
                 return false;
             }
             if (kind == Kind.CLUSTER
@@ -167,9 +171,9 @@ final class CopySide implements AutoCloseable {
 
     /** Whether another node has taken the place of this one. */
     boolean isReplaced(LocalServer primary) {
-        List<LocalServer> now = deployment.primaries();
-        return now.size() == shards()
-                && now.stream()
+        List<LocalServer> primaries = deployment.primaries();
+        return primaries.size() == shards()
+                && primaries.stream()
                         .allMatch(node -> !node.equals(primary)
                                 && "PONG".equals(String.valueOf(node.command("PING")))
                                 && isPrimary(node));
@@ -182,8 +186,8 @@ final class CopySide implements AutoCloseable {
                 : List.of();
     }
 
-    /** Whether the servers can tell the time at which a key expires. Redis 6.2 tells only the time that is left. */
-    boolean reportsExpiryTimes() {
+    /** Whether the servers have PEXPIRETIME. Redis 6.2 reports only the remaining TTL. */
+    boolean supportsExpireTime() {
         return !deployment.serverVersion().contains(" 6.");
     }
 

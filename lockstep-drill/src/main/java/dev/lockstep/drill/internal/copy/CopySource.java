@@ -3,14 +3,17 @@ package dev.lockstep.drill.internal.copy;
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyDrillSettings.Kind;
 import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
-import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
+import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
 import dev.lockstep.drill.internal.faults.Waiter;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
-/** The source of a copy drill, with its writer. A fault can exchange it for another source. */
+/**
+ * The source deployment of a copy drill, with the writer that generates its load. A fault can replace both. Each writer has a ledger: its
+ * record of acknowledged writes.
+ */
 final class CopySource implements AutoCloseable {
 
     private record SideAndWriter(CopySide side, CopyWriter writer) {
@@ -24,32 +27,33 @@ final class CopySource implements AutoCloseable {
     private final CopyDrillSettings settings;
     private final Waiter waiter;
     private final List<CopyLedger> ledgers = new CopyOnWriteArrayList<>();
-    private final @Nullable KnownValues knownValues;
-    private volatile SideAndWriter now;
-    private boolean rewritten;
+    private final @Nullable KnownValueMonitor valueMonitor;
+    private volatile SideAndWriter current;
+    private boolean hadLossyFault;
 
     /** Starts the servers of the first source. */
     CopySource(CopyPlan plan, CopyDrillSettings settings, Waiter waiter) {
         this.plan = plan;
         this.settings = settings;
         this.waiter = waiter;
-        this.knownValues =
-                plan.refusal() == null ? null : new KnownValues(!plan.refusal().renamed());
-        this.now = begin(plan.source());
+        this.valueMonitor = plan.restrictions() == null
+                ? null
+                : new KnownValueMonitor(!plan.restrictions().commandsRenamed());
+        this.current = startSource(plan.source());
     }
 
-    private SideAndWriter begin(Kind kind) {
+    private SideAndWriter startSource(Kind kind) {
         CopySide side = CopySide.start(
                 "source",
                 kind,
-                settings.members() > 1 ? 2 * settings.members() : CopySide.SHARDS,
+                settings.members() > 1 ? 2 * settings.members() : CopySide.DEFAULT_SHARDS,
                 plan.has(Trait.CUTS_LINKS),
                 plan.distances().source(),
                 settings.serverBin(),
-                plan.refusal());
+                plan.restrictions());
         try {
-            CopyWorkload workload =
-                    new CopyWorkload(plan.slots(kind), settings.keys(), settings.seed(), ledgers.size(), knownValues);
+            CopyWorkload workload = new CopyWorkload(
+                    plan.slotLayout(kind), settings.keys(), settings.seed(), ledgers.size(), valueMonitor);
             CopyWriter writer = new CopyWriter(side.uri(), workload, settings.rate(), waiter);
             ledgers.add(writer.ledger());
             return new SideAndWriter(side, writer);
@@ -61,26 +65,26 @@ final class CopySource implements AutoCloseable {
 
     /** The servers that are the source now. */
     CopySide side() {
-        return now.side();
+        return current.side();
     }
 
     /** Null if the source allows PSYNC. */
     @Nullable
-    KnownValues knownValues() {
-        return knownValues;
+    KnownValueMonitor valueMonitor() {
+        return valueMonitor;
     }
 
     CopyWriter writer() {
-        return now.writer();
+        return current.writer();
     }
 
     /** Replaces the source by one with other data, and starts its writer. No copier runs meanwhile. */
-    void exchange(Strike strike) throws InterruptedException {
-        SideAndWriter former = now;
+    void exchange(PlannedFault planned) throws InterruptedException {
+        SideAndWriter former = current;
         former.writer().stop();
-        now = begin(plan.sourceAfter(strike));
+        current = startSource(plan.sourceAfter(planned));
         former.close(); // only now: a new source that reused one of its ports would look like the same source
-        rewritten = false;
+        hadLossyFault = false;
         fill();
         writer().start();
     }
@@ -90,19 +94,19 @@ final class CopySource implements AutoCloseable {
         writer().fill(settings.keys());
     }
 
-    /** Call this before each fault. */
-    void expect(Strike strike) {
-        rewritten |=
-                strike.has(Trait.LOSES_WRITES) || (strike.has(Trait.MAY_FAIL_OVER) && side().kind() != Kind.STANDALONE);
+    /** Records whether the fault may make the source lose acknowledged writes. */
+    void beforeFault(PlannedFault planned) {
+        hadLossyFault |= planned.has(Trait.LOSES_WRITES)
+                || (planned.has(Trait.MAY_FAIL_OVER) && side().kind() != Kind.STANDALONE);
     }
 
     /** Whether the source may have lost writes that it had acknowledged. */
-    boolean mayBeRewritten() {
-        return rewritten || (side().kind() != Kind.STANDALONE && writer().mayHaveLost());
+    boolean mayHaveLostWrites() {
+        return hadLossyFault || (side().kind() != Kind.STANDALONE && writer().mayHaveLostWrites());
     }
 
     /** How many writes all sources of the drill have acknowledged. */
-    long acknowledged() {
+    long acknowledgedCount() {
         return sum(CopyLedger::countAcknowledged);
     }
 
@@ -113,9 +117,9 @@ final class CopySource implements AutoCloseable {
 
     @Override
     public void close() {
-        if (knownValues != null) {
-            knownValues.close();
+        if (valueMonitor != null) {
+            valueMonitor.close();
         }
-        now.close();
+        current.close();
     }
 }

@@ -8,319 +8,340 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses each write to the source of a copy, from a seed alone. The writes are ones that must be neither repeated nor skipped, and
- * ones that span several keys. Every third write is one of the {@link SampleLoad}. Not thread-safe.
+ * Generates the writes to the source of a copy drill deterministically from a seed. The writes are non-idempotent, so that a repeated or
+ * skipped one shows, or they span several keys. Every third write comes from the {@link SampleLoad}, which imitates a typical application.
+ * Not thread-safe.
  *
- * <p>A command combines keys of one group. With hash tags they share a slot, as a cluster source requires. Without tags, a cluster
- * target has them in different slots.
+ * <p>Keys are divided into groups, and a command combines keys of one group. With hash tags they share a slot, as a cluster source
+ * requires. Without tags, a cluster target has them in different slots.
  */
 final class CopyWorkload {
 
     static final String COUNTER = "counter";
     static final String LIST = "list";
-    static final int GROUPS = 24;
+    static final int KEY_GROUPS = 24;
 
-    private static final String GROUP = "group";
+    private static final String CONSUMER_GROUP = "group";
     private static final String CONSUMER = "consumer";
     private static final int CONSUMERS = 3;
-    private static final int OF_A_GROUP = 4;
+    private static final int KEYS_PER_GROUP = 4;
     private static final int FIELDS = 30;
-    private static final int LONGEST_STREAM = 120;
+    private static final int MAX_STREAM_LENGTH = 120;
+    /** KEYS: a counter, a hash, a list. ARGV: the increment, the hash field, the list element. */
     private static final String SCRIPT = "redis.call('INCRBY', KEYS[1], ARGV[1])"
             + " redis.call('HSET', KEYS[2], ARGV[2], redis.call('GET', KEYS[1]))"
             + " return redis.call('RPUSH', KEYS[3], ARGV[3])";
 
     /** How many of the initial keys differ from one source to the next. */
-    private static final int OTHER_KEYS = 5_000;
+    private static final int KEY_OFFSET_PER_SOURCE = 5_000;
 
     /** A drill with fewer initial keys is a quick trial, and its hot key is small. */
     private static final int KEYS_FOR_LARGE_HOT_KEY = 3_000;
 
-    private static final int CROSSING_EVERY = 2_000;
+    private static final int WRITES_PER_CROSS_SLOT_WRITE = 2_000;
 
-    /** How the keys of one command lie in a cluster. */
-    enum Slots {
+    /** Whether the keys of one command share a cluster slot. */
+    enum SlotLayout {
         SHARED,
         /** Shared, except in one write of 2,000. Each such write holds a copy up for several round trips to the target. */
         MOSTLY_SHARED,
         ANY
     }
 
-    private final Slots slots;
-    private final int keys;
-    private final int source;
+    private final SlotLayout slotLayout;
+    private final int initialKeyCount;
+    private final int sourceIndex;
     private final SplittableRandom random;
     private final SampleLoad sample;
-    private final @Nullable KnownValues knownValues;
+    private final @Nullable KnownValueMonitor valueMonitor;
     private long serial;
-    private long writes;
+    private long writeCount;
 
     /**
-     * @param keys how many the source holds at first
-     * @param source the number of the source within the drill, from 0; sources share some keys, but with different values
-     * @param knownValues null unless the source is copied key by key
+     * @param initialKeyCount how many the source holds at first
+     * @param sourceIndex the number of the source within the drill, from 0; sources share some keys, but with different values
+     * @param valueMonitor null unless the source is copied key by key
      */
-    CopyWorkload(Slots slots, int keys, long seed, int source, @Nullable KnownValues knownValues) {
-        this.knownValues = knownValues;
-        this.slots = slots;
-        this.keys = keys;
-        this.source = source;
-        this.random = new SplittableRandom(seed ^ 0x5ca1ab1e ^ ((long) source << 32));
+    CopyWorkload(
+            SlotLayout slotLayout,
+            int initialKeyCount,
+            long seed,
+            int sourceIndex,
+            @Nullable KnownValueMonitor valueMonitor) {
+        this.valueMonitor = valueMonitor;
+        this.slotLayout = slotLayout;
+        this.initialKeyCount = initialKeyCount;
+        this.sourceIndex = sourceIndex;
+        this.random = new SplittableRandom(seed ^ 0x5ca1ab1e ^ ((long) sourceIndex << 32));
         this.sample = new SampleLoad(random.split());
-        this.serial = source * 1_000_000_000L;
+        this.serial = sourceIndex * 1_000_000_000L;
     }
 
-    private String key(String type, int group, int which) {
-        return slots == Slots.ANY ? type + ":" + group + ":" + which : tagged(type, group, which);
+    private String key(String type, int group, int index) {
+        return slotLayout == SlotLayout.ANY ? type + ":" + group + ":" + index : taggedKey(type, group, index);
     }
 
     /** The names of all lists that get elements, in a source that is a cluster. */
-    static List<String> listsOfCluster() {
-        return IntStream.range(0, GROUPS * OF_A_GROUP)
-                .mapToObj(i -> tagged(LIST, i / OF_A_GROUP, i % OF_A_GROUP))
+    static List<String> clusterListKeys() {
+        return IntStream.range(0, KEY_GROUPS * KEYS_PER_GROUP)
+                .mapToObj(i -> taggedKey(LIST, i / KEYS_PER_GROUP, i % KEYS_PER_GROUP))
                 .toList();
     }
 
-    private static String tagged(String type, int group, int which) {
-        return type + ":{" + group + "}:" + which;
+    private static String taggedKey(String type, int group, int index) {
+        return type + ":{" + group + "}:" + index;
     }
 
-    private String any(String type, int group) {
-        return key(type, group, random.nextInt(OF_A_GROUP));
+    private String randomKey(String type, int group) {
+        return key(type, group, random.nextInt(KEYS_PER_GROUP));
     }
 
-    private String member() {
+    private String randomMember() {
         return "m" + random.nextInt(FIELDS);
     }
 
-    private CopyWrite count(String key) {
-        int by = 1 + random.nextInt(100);
-        return CopyWrite.of("INCRBY").key(key).words(by).counts(key, by);
+    private CopyWrite increment(String key) {
+        int amount = 1 + random.nextInt(100);
+        return CopyWrite.of("INCRBY").key(key).args(amount).expectIncrement(key, amount);
     }
 
     private CopyWrite push(String key) {
         String element = "e" + serial++;
-        return CopyWrite.of("RPUSH").key(key).words(element).pushes(element);
+        return CopyWrite.of("RPUSH").key(key).args(element).expectPush(element);
     }
 
     /**
      * The writes that create one initial key. The keys cover all types, and one in fifty expires. Those of the sample load come with the
      * first.
      */
-    List<CopyWrite> first(int index) {
-        List<CopyWrite> all = new ArrayList<>();
+    List<CopyWrite> initialWrites(int index) {
+        List<CopyWrite> commands = new ArrayList<>();
         if (index == 0) {
-            (keys < KEYS_FOR_LARGE_HOT_KEY ? SampleLoad.first(keys) : SampleLoad.first())
-                    .forEach(command -> all.add(CopyWrite.of(command)));
+            (initialKeyCount < KEYS_FOR_LARGE_HOT_KEY ? SampleLoad.first(initialKeyCount) : SampleLoad.first())
+                    .forEach(command -> commands.add(CopyWrite.of(command)));
         }
-        all.addAll(index < GROUPS ? group(key("stream", index, 0)) : List.of(filler(index)));
-        return all;
+        commands.addAll(index < KEY_GROUPS ? createConsumerGroup(key("stream", index, 0)) : List.of(filler(index)));
+        return commands;
     }
 
     /**
      * Creates a consumer group with its consumers. From 7.2 on, a read that finds nothing also creates a consumer. No server
      * replicates that, so a copy could not have such a consumer.
      */
-    private static List<CopyWrite> group(String stream) {
-        List<CopyWrite> all = new ArrayList<>();
-        all.add(CopyWrite.of("XGROUP").words("CREATE").key(stream).words(GROUP, "$", "MKSTREAM"));
+    private static List<CopyWrite> createConsumerGroup(String stream) {
+        List<CopyWrite> commands = new ArrayList<>();
+        commands.add(CopyWrite.of("XGROUP").args("CREATE").key(stream).args(CONSUMER_GROUP, "$", "MKSTREAM"));
         for (int i = 0; i < CONSUMERS; i++) {
-            all.add(CopyWrite.of("XGROUP").words("CREATECONSUMER").key(stream).words(GROUP, CONSUMER + i));
+            commands.add(
+                    CopyWrite.of("XGROUP").args("CREATECONSUMER").key(stream).args(CONSUMER_GROUP, CONSUMER + i));
         }
-        return all;
+        return commands;
     }
 
     private CopyWrite filler(int index) {
-        int i = index + source * OTHER_KEYS;
-        String value = ((source == 0 ? "value " : "value " + source + " of ") + i + " ").repeat(6 + i % 20);
+        int i = index + sourceIndex * KEY_OFFSET_PER_SOURCE;
+        String value = ((sourceIndex == 0 ? "value " : "value " + sourceIndex + " of ") + i + " ").repeat(6 + i % 20);
         return switch (i % 50) {
-            case 0 -> expiring(key("lease", i % GROUPS, i));
-            case 1 -> CopyWrite.of("HSET").key("filler:hash:" + i).words("a", i, "b", value, "c", "");
-            case 2 -> CopyWrite.of("RPUSH").key("filler:list:" + i).words(i, value, value);
-            case 3 -> CopyWrite.of("SADD").key("filler:set:" + i).words(i, i + 1, i + 2, value);
-            case 4 -> CopyWrite.of("ZADD").key("filler:zset:" + i).words(i, "one", 0.5 * i, "half", "-inf", value);
-            case 5 -> CopyWrite.of("SADD").key("filler:numbers:" + i).words(1, 2, 3, i);
-            default -> CopyWrite.of("SET").key("filler:" + i).words(value);
+            case 0 -> expiring(key("lease", i % KEY_GROUPS, i));
+            case 1 -> CopyWrite.of("HSET").key("filler:hash:" + i).args("a", i, "b", value, "c", "");
+            case 2 -> CopyWrite.of("RPUSH").key("filler:list:" + i).args(i, value, value);
+            case 3 -> CopyWrite.of("SADD").key("filler:set:" + i).args(i, i + 1, i + 2, value);
+            case 4 -> CopyWrite.of("ZADD").key("filler:zset:" + i).args(i, "one", 0.5 * i, "half", "-inf", value);
+            case 5 -> CopyWrite.of("SADD").key("filler:numbers:" + i).args(1, 2, 3, i);
+            default -> CopyWrite.of("SET").key("filler:" + i).args(value);
         };
     }
 
     /** Sets an expiry so far ahead that it cannot pass unnoticed during a failover. */
     private CopyWrite expiring(String key) {
-        return CopyWrite.of("SET").key(key).words("until", "PX", lifetime());
+        return CopyWrite.of("SET").key(key).args("until", "PX", randomTtlMillis());
     }
 
-    private long lifetime() {
+    private long randomTtlMillis() {
         return 90_000L + random.nextInt(600_000);
     }
 
-    boolean isKeywise() {
-        return knownValues != null;
+    boolean isKeyByKey() {
+        return valueMonitor != null;
     }
 
     CopyWrite next() {
-        writes++;
-        int group = random.nextInt(GROUPS);
-        if (slots == Slots.MOSTLY_SHARED && writes % CROSSING_EVERY == 0) {
-            return move(group, (group + 1) % GROUPS);
-        } else if (writes % 3 == 0) {
+        writeCount++;
+        int group = random.nextInt(KEY_GROUPS);
+        if (slotLayout == SlotLayout.MOSTLY_SHARED && writeCount % WRITES_PER_CROSS_SLOT_WRITE == 0) {
+            return listMove(group, (group + 1) % KEY_GROUPS);
+        } else if (writeCount % 3 == 0) {
             return CopyWrite.of(sample.nextWrite());
         }
-        return knownValues == null ? usual(group) : keywise(group, knownValues);
+        return valueMonitor == null ? standardWrite(group) : keyByKeyWrite(group, valueMonitor);
     }
 
-    /** Adds values that a reader can judge, other databases, and PFCOUNT, which changes a key without a keyspace event. */
-    private CopyWrite keywise(int group, KnownValues known) {
-        int dice = random.nextInt(100);
-        if (dice < 15) {
-            return known.next();
-        } else if (dice < 17) {
-            return CopyWrite.of("PFADD").key(key("distinct", group, 0)).words(serial++);
-        } else if (dice < 18) {
+    /**
+     * A write for a source without PSYNC. Adds values that the monitor can check, other databases, and PFCOUNT, which changes a key without
+     * a keyspace event.
+     */
+    private CopyWrite keyByKeyWrite(int group, KnownValueMonitor monitor) {
+        int roll = random.nextInt(100);
+        if (roll < 15) {
+            return monitor.nextWrite();
+        } else if (roll < 17) {
+            return CopyWrite.of("PFADD").key(key("distinct", group, 0)).args(serial++);
+        } else if (roll < 18) {
             return CopyWrite.of("PFCOUNT").key(key("distinct", group, 0));
-        } else if (dice < 28 && slots == Slots.ANY) {
-            return (random.nextBoolean() ? ofHashesAndSortedSets(group) : ofExpiries(group))
+        } else if (roll < 28 && slotLayout == SlotLayout.ANY) {
+            return (random.nextBoolean() ? hashOrSortedSetWrite(group) : expiryWrite(group))
                     .inDatabase(1 + random.nextInt(2));
         }
-        return usual(group);
+        return standardWrite(group);
     }
 
-    private CopyWrite usual(int group) {
-        int dice = random.nextInt(100);
-        if (dice < 16) {
-            return count(any(COUNTER, group));
-        } else if (dice < 28) {
-            return push(any(LIST, group));
-        } else if (dice < 40) {
-            return move(group, group);
-        } else if (dice < 46) {
-            return CopyWrite.together(
-                    List.of(count(any(COUNTER, group)), push(any(LIST, group)), count(any(COUNTER, group))));
-        } else if (dice < 51) {
-            return script(any(COUNTER, group), any("hash", group), any(LIST, group));
-        } else if (dice < 60) {
-            return ofHashesAndSortedSets(group);
-        } else if (dice < 69) {
-            return ofStreams(group);
-        } else if (dice < 82) {
-            return ofSets(group);
-        } else if (dice < 91) {
-            return ofExpiries(group);
+    private CopyWrite standardWrite(int group) {
+        int roll = random.nextInt(100);
+        if (roll < 16) {
+            return increment(randomKey(COUNTER, group));
+        } else if (roll < 28) {
+            return push(randomKey(LIST, group));
+        } else if (roll < 40) {
+            return listMove(group, group);
+        } else if (roll < 46) {
+            return CopyWrite.transaction(List.of(
+                    increment(randomKey(COUNTER, group)),
+                    push(randomKey(LIST, group)),
+                    increment(randomKey(COUNTER, group))));
+        } else if (roll < 51) {
+            return script(randomKey(COUNTER, group), randomKey("hash", group), randomKey(LIST, group));
+        } else if (roll < 60) {
+            return hashOrSortedSetWrite(group);
+        } else if (roll < 69) {
+            return streamWrite(group);
+        } else if (roll < 82) {
+            return setWrite(group);
+        } else if (roll < 91) {
+            return expiryWrite(group);
         }
-        return ofStrings(group);
+        return stringWrite(group);
     }
 
-    private CopyWrite move(int fromGroup, int toGroup) {
+    private CopyWrite listMove(int fromGroup, int toGroup) {
         return CopyWrite.of("LMOVE")
-                .key(any(LIST, fromGroup))
-                .key(any(LIST, toGroup))
-                .words(side(), side());
+                .key(randomKey(LIST, fromGroup))
+                .key(randomKey(LIST, toGroup))
+                .args(randomListEnd(), randomListEnd());
     }
 
-    private String side() {
+    private String randomListEnd() {
         return random.nextBoolean() ? "LEFT" : "RIGHT";
     }
 
     private CopyWrite script(String counter, String hash, String list) {
-        int by = 1 + random.nextInt(100);
+        int amount = 1 + random.nextInt(100);
         String element = "e" + serial++;
         return CopyWrite.of("EVAL")
-                .words(SCRIPT, 3)
+                .args(SCRIPT, 3)
                 .key(counter)
                 .key(hash)
                 .key(list)
-                .words(by, member(), element)
-                .counts(counter, by)
-                .pushes(element);
+                .args(amount, randomMember(), element)
+                .expectIncrement(counter, amount)
+                .expectPush(element);
     }
 
-    private CopyWrite ofHashesAndSortedSets(int group) {
+    private CopyWrite hashOrSortedSetWrite(int group) {
         return switch (random.nextInt(9)) {
-            case 0, 1 -> CopyWrite.of("HINCRBY").key(any("sums", group)).words(member(), random.nextInt(50));
-            case 2 -> CopyWrite.of("HSET").key(any("hash", group)).words(member(), "v" + serial++, member(), serial);
-            case 3 -> CopyWrite.of("HDEL").key(any("hash", group)).words(member());
-            case 4, 5 -> CopyWrite.of("ZINCRBY").key(any("zset", group)).words(random.nextInt(50) / 4.0, member());
-            case 6 -> CopyWrite.of("ZADD").key(any("zset", group)).words("GT", random.nextInt(100), member());
-            case 7 -> CopyWrite.of("ZPOPMIN").key(any("zset", group));
+            case 0, 1 -> CopyWrite.of("HINCRBY").key(randomKey("sums", group)).args(randomMember(), random.nextInt(50));
+            case 2 ->
+                CopyWrite.of("HSET")
+                        .key(randomKey("hash", group))
+                        .args(randomMember(), "v" + serial++, randomMember(), serial);
+            case 3 -> CopyWrite.of("HDEL").key(randomKey("hash", group)).args(randomMember());
+            case 4, 5 ->
+                CopyWrite.of("ZINCRBY").key(randomKey("zset", group)).args(random.nextInt(50) / 4.0, randomMember());
+            case 6 ->
+                CopyWrite.of("ZADD").key(randomKey("zset", group)).args("GT", random.nextInt(100), randomMember());
+            case 7 -> CopyWrite.of("ZPOPMIN").key(randomKey("zset", group));
             default ->
                 CopyWrite.of("ZRANGESTORE")
-                        .key(any("zrange", group))
-                        .key(any("zset", group))
-                        .words(0, 5);
+                        .key(randomKey("zrange", group))
+                        .key(randomKey("zset", group))
+                        .args(0, 5);
         };
     }
 
-    private CopyWrite ofStreams(int group) {
+    private CopyWrite streamWrite(int group) {
         String stream = key("stream", group, 0);
         return switch (random.nextInt(8)) {
             case 0, 1, 2, 3 ->
-                CopyWrite.of("XADD").key(stream).words("MAXLEN", LONGEST_STREAM, ++serial + "-1", "f", "v" + serial);
+                CopyWrite.of("XADD").key(stream).args("MAXLEN", MAX_STREAM_LENGTH, ++serial + "-1", "f", "v" + serial);
             case 4, 5 ->
                 CopyWrite.of("XREADGROUP")
-                        .words("GROUP", GROUP, CONSUMER + random.nextInt(CONSUMERS), "COUNT", 3, "STREAMS")
+                        .args("GROUP", CONSUMER_GROUP, CONSUMER + random.nextInt(CONSUMERS), "COUNT", 3, "STREAMS")
                         .key(stream)
-                        .words(">");
+                        .args(">");
             case 6 ->
                 CopyWrite.of("XAUTOCLAIM")
                         .key(stream)
-                        .words(GROUP, CONSUMER + random.nextInt(CONSUMERS), 0, "-", "COUNT", 2);
-            default -> CopyWrite.of("XTRIM").key(stream).words("MAXLEN", LONGEST_STREAM / 2);
+                        .args(CONSUMER_GROUP, CONSUMER + random.nextInt(CONSUMERS), 0, "-", "COUNT", 2);
+            default -> CopyWrite.of("XTRIM").key(stream).args("MAXLEN", MAX_STREAM_LENGTH / 2);
         };
     }
 
-    private CopyWrite ofSets(int group) {
+    private CopyWrite setWrite(int group) {
         return switch (random.nextInt(9)) {
-            case 0, 1, 2 -> CopyWrite.of("SADD").key(any("set", group)).words(member(), "n" + random.nextInt(500));
-            case 3 -> CopyWrite.of("SREM").key(any("set", group)).words(member());
-            case 4 -> CopyWrite.of("SPOP").key(any("set", group));
+            case 0, 1, 2 ->
+                CopyWrite.of("SADD").key(randomKey("set", group)).args(randomMember(), "n" + random.nextInt(500));
+            case 3 -> CopyWrite.of("SREM").key(randomKey("set", group)).args(randomMember());
+            case 4 -> CopyWrite.of("SPOP").key(randomKey("set", group));
             case 5 ->
                 CopyWrite.of("SMOVE")
-                        .key(any("set", group))
-                        .key(any("set", group))
-                        .words(member());
+                        .key(randomKey("set", group))
+                        .key(randomKey("set", group))
+                        .args(randomMember());
             case 6 ->
                 CopyWrite.of("SINTERSTORE")
-                        .key(any("inter", group))
-                        .key(any("set", group))
-                        .key(any("set", group));
+                        .key(randomKey("inter", group))
+                        .key(randomKey("set", group))
+                        .key(randomKey("set", group));
             default ->
                 CopyWrite.of("SUNIONSTORE")
-                        .key(any("union", group))
-                        .key(any("set", group))
-                        .key(any("set", group));
+                        .key(randomKey("union", group))
+                        .key(randomKey("set", group))
+                        .key(randomKey("set", group));
         };
     }
 
-    private CopyWrite ofExpiries(int group) {
+    private CopyWrite expiryWrite(int group) {
         return switch (random.nextInt(8)) {
-            case 0, 1 -> expiring(any("expires", group));
-            case 2 -> CopyWrite.of("PEXPIRE").key(any("expires", group)).words(lifetime());
-            case 3 -> CopyWrite.of("PERSIST").key(any("expires", group));
-            case 4 -> CopyWrite.of("GETEX").key(any("expires", group)).words("PX", lifetime());
-            case 5 -> CopyWrite.of("PEXPIRE").key(any("sums", group)).words(lifetime());
+            case 0, 1 -> expiring(randomKey("expires", group));
+            case 2 -> CopyWrite.of("PEXPIRE").key(randomKey("expires", group)).args(randomTtlMillis());
+            case 3 -> CopyWrite.of("PERSIST").key(randomKey("expires", group));
+            case 4 -> CopyWrite.of("GETEX").key(randomKey("expires", group)).args("PX", randomTtlMillis());
+            case 5 -> CopyWrite.of("PEXPIRE").key(randomKey("sums", group)).args(randomTtlMillis());
             default ->
-                CopyWrite.of("SET").key(any("brief", group)).words("b" + serial++, "PX", 100 + random.nextInt(4_000));
+                CopyWrite.of("SET")
+                        .key(randomKey("brief", group))
+                        .args("b" + serial++, "PX", 100 + random.nextInt(4_000));
         };
     }
 
-    private CopyWrite ofStrings(int group) {
+    private CopyWrite stringWrite(int group) {
         return switch (random.nextInt(9)) {
-            case 0 -> CopyWrite.of("SET").key(any("name", group)).words("n" + serial++);
-            case 1, 2 -> CopyWrite.of("RENAME").key(any("name", group)).key(any("renamed", group));
-            case 3 -> CopyWrite.of("APPEND").key(any("text", group)).words("+" + serial++);
-            case 4 -> CopyWrite.of("SET").key(any("text", group)).words("t");
-            case 5 -> CopyWrite.of("SETBIT").key(any("bits", group)).words(random.nextInt(2_000), 1);
+            case 0 -> CopyWrite.of("SET").key(randomKey("name", group)).args("n" + serial++);
+            case 1, 2 -> CopyWrite.of("RENAME").key(randomKey("name", group)).key(randomKey("renamed", group));
+            case 3 -> CopyWrite.of("APPEND").key(randomKey("text", group)).args("+" + serial++);
+            case 4 -> CopyWrite.of("SET").key(randomKey("text", group)).args("t");
+            case 5 -> CopyWrite.of("SETBIT").key(randomKey("bits", group)).args(random.nextInt(2_000), 1);
             case 6 ->
                 CopyWrite.of("BITOP")
-                        .words("XOR")
-                        .key(any("xor", group))
-                        .key(any("bits", group))
-                        .key(any("bits", group));
+                        .args("XOR")
+                        .key(randomKey("xor", group))
+                        .key(randomKey("bits", group))
+                        .key(randomKey("bits", group));
             case 7 ->
                 CopyWrite.of("COPY")
-                        .key(any("text", group))
-                        .key(any("copied", group))
-                        .words("REPLACE");
-            default -> CopyWrite.of("DEL").key(any("renamed", group));
+                        .key(randomKey("text", group))
+                        .key(randomKey("copied", group))
+                        .args("REPLACE");
+            default -> CopyWrite.of("DEL").key(randomKey("renamed", group));
         };
     }
 }

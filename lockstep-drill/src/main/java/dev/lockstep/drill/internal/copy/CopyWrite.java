@@ -4,18 +4,20 @@ import dev.lockstep.local.SampleLoad;
 import java.util.ArrayList;
 import java.util.List;
 
-/** One write or one transaction for the source of a copy: its words, and the effects that the ledger records. */
+/**
+ * One command or transaction that a copy drill sends to the source, with its expected effects on counters and lists, against which the
+ * target is checked.
+ */
 final class CopyWrite {
 
-    /** One word of a command. */
-    record Word(String text, boolean isKey) {}
+    record Argument(String text, boolean isKey) {}
 
     /** An increment of a counter. */
-    record Count(String key, long by) {}
+    record Increment(String key, long amount) {}
 
     private final String name;
-    private final List<Word> words = new ArrayList<>();
-    private final List<Count> counts = new ArrayList<>();
+    private final List<Argument> args = new ArrayList<>();
+    private final List<Increment> increments = new ArrayList<>();
     private final List<String> pushed = new ArrayList<>();
     private final List<CopyWrite> parts = new ArrayList<>();
 
@@ -29,51 +31,51 @@ final class CopyWrite {
 
     static CopyWrite of(SampleLoad.Command command) {
         CopyWrite write = of(command.words().get(0));
-        command.words().stream().skip(1).forEach(word -> write.words.add(new Word(word, word.equals(command.key()))));
+        command.words().stream().skip(1).forEach(arg -> write.args.add(new Argument(arg, arg.equals(command.key()))));
         return write;
     }
 
-    /** A transaction of these. */
-    static CopyWrite together(List<CopyWrite> parts) {
-        CopyWrite all = new CopyWrite("MULTI");
-        all.parts.addAll(parts);
+    /** Combines the writes into one MULTI/EXEC transaction. */
+    static CopyWrite transaction(List<CopyWrite> parts) {
+        CopyWrite transaction = new CopyWrite("MULTI");
+        transaction.parts.addAll(parts);
         parts.forEach(part -> {
-            all.counts.addAll(part.counts);
-            all.pushed.addAll(part.pushed);
+            transaction.increments.addAll(part.increments);
+            transaction.pushed.addAll(part.pushed);
         });
-        return all;
+        return transaction;
     }
 
-    /** This single write in another database, by a script, so that the connection stays in database 0. */
+    /** Wraps this single write in a script that runs it in another database, so that the connection stays in database 0. */
     CopyWrite inDatabase(int database) {
         CopyWrite script = of("EVAL")
-                .words("redis.call('SELECT', ARGV[1]) return redis.call(unpack(ARGV, 2))", 1)
-                .key(someKey())
-                .words(database, name);
-        words.forEach(word -> script.words(word.text()));
+                .args("redis.call('SELECT', ARGV[1]) return redis.call(unpack(ARGV, 2))", 1)
+                .key(firstKey())
+                .args(database, name);
+        args.forEach(arg -> script.args(arg.text()));
         return script;
     }
 
     CopyWrite key(String key) {
-        words.add(new Word(key, true));
+        args.add(new Argument(key, true));
         return this;
     }
 
-    CopyWrite words(Object... more) {
-        for (Object word : more) {
-            words.add(new Word(String.valueOf(word), false));
+    CopyWrite args(Object... values) {
+        for (Object arg : values) {
+            args.add(new Argument(String.valueOf(arg), false));
         }
         return this;
     }
 
     /** Notes that this write increments a counter. */
-    CopyWrite counts(String key, long by) {
-        counts.add(new Count(key, by));
+    CopyWrite expectIncrement(String key, long amount) {
+        increments.add(new Increment(key, amount));
         return this;
     }
 
     /** Notes that this write adds a unique element to a list. */
-    CopyWrite pushes(String element) {
+    CopyWrite expectPush(String element) {
         pushed.add(element);
         return this;
     }
@@ -82,12 +84,12 @@ final class CopyWrite {
         return name;
     }
 
-    List<Word> words() {
-        return words;
+    List<Argument> args() {
+        return args;
     }
 
-    List<Count> counts() {
-        return counts;
+    List<Increment> increments() {
+        return increments;
     }
 
     List<String> pushed() {
@@ -99,10 +101,14 @@ final class CopyWrite {
         return parts;
     }
 
-    String someKey() {
+    String firstKey() {
         return parts.isEmpty()
-                ? words.stream().filter(Word::isKey).findFirst().orElseThrow().text()
-                : parts.get(0).someKey();
+                ? args.stream()
+                        .filter(Argument::isKey)
+                        .findFirst()
+                        .orElseThrow()
+                        .text()
+                : parts.get(0).firstKey();
     }
 
     @Override

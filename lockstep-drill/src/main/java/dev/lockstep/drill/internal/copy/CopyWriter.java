@@ -35,18 +35,19 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps writing to the source of a copy on its own thread, and records what was acknowledged. It sends the writes to one key in order,
- * and learns the outcome of each write before its batch ends. It is near the source, however far away the copier is.
+ * The load generator of a copy drill: keeps writing to the source on its own thread, and records each outcome in a ledger. It sends the
+ * writes to one key in order, and awaits the outcome of each write before its batch ends. Its connections bypass the simulated network
+ * latency. In a <em>key-by-key</em> drill (the source refuses PSYNC), it must also sustain the configured rate.
  */
 final class CopyWriter implements AutoCloseable {
 
-    private static final int BATCH = 50;
-    private static final int KEYWISE_BATCH = 200;
-    private static final long LEAST_PAUSE_NANOS = 10_000_000;
-    private static final int FIRST_BATCH = 2_000;
+    private static final int BATCH_SIZE = 50;
+    private static final int KEY_BY_KEY_BATCH_SIZE = 200;
+    private static final long MIN_PAUSE_NANOS = 10_000_000;
+    private static final int FILL_BATCH_SIZE = 2_000;
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
-    private static final long WAIT_SECONDS = 20;
-    private static final Duration CONNECTS_WITHIN = Duration.ofMinutes(1);
+    private static final long REPLY_TIMEOUT_SECONDS = 20;
+    private static final Duration CONNECT_TIMEOUT = Duration.ofMinutes(1);
 
     private final NetworkThreads threads = NetworkThreads.start(2, new NettyCustomizer() {
         @Override
@@ -58,29 +59,29 @@ final class CopyWriter implements AutoCloseable {
     private final CopyWorkload workload;
     private final CopyLedger ledger = new CopyLedger();
     private final Semaphore batchPermit = new Semaphore(1, true);
-    private final int rate;
+    private final int writesPerSecond;
     private final Waiter waiter;
-    private final Map<String, Exclusive<String, String>> exclusives = new HashMap<>();
-    private final Thread thread = Daemons.create("drill-writer", this::write);
+    private final Map<String, Exclusive<String, String>> exclusivesByHashTag = new HashMap<>();
+    private final Thread thread = Daemons.create("drill-writer", this::writeLoop);
     private volatile boolean stopped;
-    private volatile boolean makesUp = true;
-    private volatile boolean onlyPolls;
+    private volatile boolean catchUpEnabled = true;
+    private volatile boolean pollOnly;
     private volatile boolean polled;
     private volatile boolean behind;
-    private volatile boolean mayHaveLost;
+    private volatile boolean mayHaveLostWrites;
     private volatile @Nullable RuntimeException failure;
     private boolean closed;
 
-    CopyWriter(String uri, CopyWorkload workload, int rate, Waiter waiter) {
+    CopyWriter(String uri, CopyWorkload workload, int writesPerSecond, Waiter waiter) {
         try {
-            this.source = connected(
+            this.source = connectWithRetries(
                     Lockstep.builder(uri).clientResources(threads.resources()).listener(new LossListener()), waiter);
         } catch (RuntimeException e) {
             threads.close();
             throw e;
         }
         this.workload = workload;
-        this.rate = rate;
+        this.writesPerSecond = writesPerSecond;
         this.waiter = waiter;
     }
 
@@ -88,28 +89,28 @@ final class CopyWriter implements AutoCloseable {
     private final class LossListener implements LockstepListener {
         @Override
         public void onFailover(Failover failover) {
-            mayHaveLost = true;
+            mayHaveLostWrites = true;
         }
 
         @Override
         public void onWritesLost(LostWrites lost) {
-            mayHaveLost = true;
+            mayHaveLostWrites = true;
         }
     }
 
     /** Whether the source may have lost what it had acknowledged. */
-    boolean mayHaveLost() {
-        return mayHaveLost;
+    boolean mayHaveLostWrites() {
+        return mayHaveLostWrites;
     }
 
     /** Retries, because servers that have just started on a busy machine may not answer in time. */
-    private static Lockstep connected(Lockstep.Builder builder, Waiter waiter) {
-        long until = waiter.clock().getAsLong() + CONNECTS_WITHIN.toNanos();
+    private static Lockstep connectWithRetries(Lockstep.Builder builder, Waiter waiter) {
+        long deadlineNanos = waiter.nanoClock().getAsLong() + CONNECT_TIMEOUT.toNanos();
         while (true) {
             try {
                 return builder.connect();
             } catch (TopologyException e) {
-                if (waiter.clock().getAsLong() > until) {
+                if (waiter.nanoClock().getAsLong() > deadlineNanos) {
                     throw e;
                 }
             }
@@ -124,8 +125,8 @@ final class CopyWriter implements AutoCloseable {
     void fill(int keys) {
         List<CopyWrite> batch = new ArrayList<>();
         for (int i = 0; i < keys; i++) {
-            batch.addAll(workload.first(i));
-            if (batch.size() >= FIRST_BATCH || i == keys - 1) {
+            batch.addAll(workload.initialWrites(i));
+            if (batch.size() >= FILL_BATCH_SIZE || i == keys - 1) {
                 sendAll(batch);
                 batch.clear();
             }
@@ -136,33 +137,34 @@ final class CopyWriter implements AutoCloseable {
         thread.start();
     }
 
-    private void write() {
-        long begun = waiter.clock().getAsLong();
-        long before = ledger.countAcknowledged();
-        int size = workload.isKeywise() ? Math.min(KEYWISE_BATCH, rate / 10) : BATCH;
+    private void writeLoop() {
+        long startNanos = waiter.nanoClock().getAsLong();
+        long acknowledgedAtStart = ledger.countAcknowledged();
+        int batchSize = workload.isKeyByKey() ? Math.min(KEY_BY_KEY_BATCH_SIZE, writesPerSecond / 10) : BATCH_SIZE;
         try {
-            for (long sent = 0; !stopped && !onlyPolls; sent += size) {
+            for (long sent = 0; !stopped && !pollOnly; sent += batchSize) {
                 batchPermit.acquire();
                 try {
                     List<CopyWrite> batch = new ArrayList<>();
-                    for (int i = 0; i < size; i++) {
+                    for (int i = 0; i < batchSize; i++) {
                         batch.add(workload.next());
                     }
                     sendAll(batch);
                 } finally {
                     batchPermit.release();
                 }
-                long done = workload.isKeywise() ? ledger.countAcknowledged() - before : sent + size;
-                long due = begun + done * TimeUnit.SECONDS.toNanos(1) / rate;
-                long now = waiter.clock().getAsLong();
-                if (workload.isKeywise() && makesUp) {
+                long completed =
+                        workload.isKeyByKey() ? ledger.countAcknowledged() - acknowledgedAtStart : sent + batchSize;
+                long nextBatchNanos = startNanos + completed * TimeUnit.SECONDS.toNanos(1) / writesPerSecond;
+                long nowNanos = waiter.nanoClock().getAsLong();
+                if (workload.isKeyByKey() && catchUpEnabled) {
                     // This drill is about its rate, so the writer makes up for writes that were refused or missed.
-                    behind = due < now;
-                    TimeUnit.NANOSECONDS.sleep(Math.max(due - now, LEAST_PAUSE_NANOS));
-                } else if (due > now) {
-                    TimeUnit.NANOSECONDS.sleep(due - now);
+                    behind = nextBatchNanos < nowNanos;
+                    TimeUnit.NANOSECONDS.sleep(Math.max(nextBatchNanos - nowNanos, MIN_PAUSE_NANOS));
+                } else if (nextBatchNanos > nowNanos) {
+                    TimeUnit.NANOSECONDS.sleep(nextBatchNanos - nowNanos);
                 } else {
-                    begun += now - due; // do not make up for writes missed during an outage
+                    startNanos += nowNanos - nextBatchNanos; // do not make up for writes missed during an outage
                 }
             }
             while (!stopped) {
@@ -178,11 +180,11 @@ final class CopyWriter implements AutoCloseable {
     private void poll() throws InterruptedException {
         for (SampleLoad.Command poll : SampleLoad.polls()) {
             try {
-                sent(source.primary().within(TIMEOUT).async(), CopyWrite.of(poll))
+                send(source.primary().within(TIMEOUT).async(), CopyWrite.of(poll))
                         .get();
                 polled = true;
             } catch (ExecutionException e) {
-                TimeUnit.NANOSECONDS.sleep(LEAST_PAUSE_NANOS); // a consumer tries again
+                TimeUnit.NANOSECONDS.sleep(MIN_PAUSE_NANOS); // a consumer tries again
             }
         }
     }
@@ -192,31 +194,31 @@ final class CopyWriter implements AutoCloseable {
                 source.primary().within(TIMEOUT).async();
         List<CompletableFuture<?>> replies = new ArrayList<>();
         for (CopyWrite write : batch) {
-            replies.add(write.parts().isEmpty() ? sent(primary, write) : transaction(write));
+            replies.add(write.parts().isEmpty() ? send(primary, write) : runTransaction(write));
         }
         for (int i = 0; i < replies.size(); i++) {
-            settle(batch.get(i), replies.get(i));
+            recordOutcome(batch.get(i), replies.get(i));
         }
         for (int i = 0; i < replies.size(); i++) {
-            if (workload.isKeywise()
+            if (workload.isKeyByKey()
                     && !batch.get(i).parts().isEmpty()
                     && replies.get(i).isCompletedExceptionally()) {
-                closeExclusive(batch.get(i).someKey());
+                closeExclusive(batch.get(i).firstKey());
             }
         }
     }
 
-    private static CompletableFuture<?> sent(RedisAsyncCommands<String, String> on, CopyWrite write) {
-        CommandArgs<String, String> words = new CommandArgs<>(StringCodec.UTF8);
-        write.words().forEach(word -> {
-            if (word.isKey()) {
-                words.addKey(word.text());
+    private static CompletableFuture<?> send(RedisAsyncCommands<String, String> commands, CopyWrite write) {
+        CommandArgs<String, String> args = new CommandArgs<>(StringCodec.UTF8);
+        write.args().forEach(arg -> {
+            if (arg.isKey()) {
+                args.addKey(arg.text());
             } else {
-                words.add(word.text());
+                args.add(arg.text());
             }
         });
         try {
-            return on.dispatch(CommandType.valueOf(write.name()), new ArrayOutput<>(StringCodec.UTF8), words)
+            return commands.dispatch(CommandType.valueOf(write.name()), new ArrayOutput<>(StringCodec.UTF8), args)
                     .toCompletableFuture();
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
@@ -226,29 +228,32 @@ final class CopyWriter implements AutoCloseable {
     /**
      * Runs a transaction at once, outside the order of the batch's other writes. Later writes to its keys follow only after the batch.
      */
-    private CompletableFuture<?> transaction(CopyWrite write) {
+    private CompletableFuture<?> runTransaction(CopyWrite write) {
         try {
-            Exclusive<String, String> on = exclusive(write.someKey());
-            if (workload.isKeywise()) {
-                return pipelined(on.async(), write);
+            Exclusive<String, String> connection = exclusive(write.firstKey());
+            if (workload.isKeyByKey()) {
+                return pipelineTransaction(connection.async(), write);
             }
-            on.sync().multi();
-            write.parts().forEach(part -> sent(on.async(), part));
-            TransactionResult result = on.sync().exec();
+            connection.sync().multi();
+            write.parts().forEach(part -> send(connection.async(), part));
+            TransactionResult result = connection.sync().exec();
             return result.wasDiscarded()
                     ? CompletableFuture.failedFuture(new RedisCommandExecutionException("discarded"))
                     : CompletableFuture.completedFuture(result);
         } catch (RuntimeException e) {
-            closeExclusive(write.someKey());
+            closeExclusive(write.firstKey());
             return CompletableFuture.failedFuture(e);
         }
     }
 
-    /** Spares two round trips. The outcome is less certain, but after a flush the ledger cannot judge sums anyway. */
-    private static CompletableFuture<?> pipelined(RedisAsyncCommands<String, String> on, CopyWrite write) {
-        var unused = on.multi();
-        write.parts().forEach(part -> sent(on, part));
-        return on.exec().toCompletableFuture().thenAccept(result -> {
+    /**
+     * Saves two round trips. The outcome is less certain, but this drill includes a FLUSHDB, after which counters cannot be checked anyway.
+     */
+    private static CompletableFuture<?> pipelineTransaction(
+            RedisAsyncCommands<String, String> commands, CopyWrite write) {
+        var unused = commands.multi();
+        write.parts().forEach(part -> send(commands, part));
+        return commands.exec().toCompletableFuture().thenAccept(result -> {
             if (result.wasDiscarded()) {
                 throw new RedisCommandExecutionException("discarded");
             }
@@ -257,36 +262,36 @@ final class CopyWriter implements AutoCloseable {
 
     /** Each slot with transactions has one connection, which is kept until it fails. */
     private Exclusive<String, String> exclusive(String key) {
-        return exclusives.computeIfAbsent(tag(key), tag -> source.exclusive(key));
+        return exclusivesByHashTag.computeIfAbsent(hashTag(key), tag -> source.exclusive(key));
     }
 
     private void closeExclusive(String key) {
-        Exclusive<String, String> broken = exclusives.remove(tag(key));
+        Exclusive<String, String> broken = exclusivesByHashTag.remove(hashTag(key));
         if (broken != null) {
             broken.close();
         }
     }
 
-    private static String tag(String key) {
+    private static String hashTag(String key) {
         int begin = key.indexOf('{');
         return begin < 0 ? "" : key.substring(begin, key.indexOf('}', begin));
     }
 
-    private void settle(CopyWrite write, CompletableFuture<?> reply) {
+    private void recordOutcome(CopyWrite write, CompletableFuture<?> reply) {
         try {
-            reply.get(WAIT_SECONDS, TimeUnit.SECONDS);
-            ledger.acknowledged(write);
+            reply.get(REPLY_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+            ledger.recordAcknowledged(write);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            ledger.unknown(write);
+            ledger.recordUnknown(write);
         } catch (TimeoutException e) {
-            ledger.unknown(write);
+            ledger.recordUnknown(write);
         } catch (ExecutionException e) {
-            Throwable why = e.getCause() instanceof CompletionException wrapped ? wrapped.getCause() : e.getCause();
-            if (why instanceof RedisCommandExecutionException || why instanceof NotSentException) {
-                ledger.refused();
+            Throwable cause = e.getCause() instanceof CompletionException wrapped ? wrapped.getCause() : e.getCause();
+            if (cause instanceof RedisCommandExecutionException || cause instanceof NotSentException) {
+                ledger.recordRefused();
             } else {
-                ledger.unknown(write);
+                ledger.recordUnknown(write);
             }
         }
     }
@@ -297,10 +302,10 @@ final class CopyWriter implements AutoCloseable {
     }
 
     /** Creates the consumer groups and the hot key again, after a flush. */
-    void renewGroups() throws InterruptedException {
+    void recreateConsumerGroups() throws InterruptedException {
         pause();
         try {
-            fill(CopyWorkload.GROUPS);
+            fill(CopyWorkload.KEY_GROUPS);
         } finally {
             resume();
         }
@@ -316,24 +321,24 @@ final class CopyWriter implements AutoCloseable {
         batchPermit.release();
     }
 
-    /** Resumes after {@link #pause} at the usual rate, and makes up for no missed write any more. */
-    void resumeCalmly() {
-        makesUp = false;
+    /** Resumes after {@link #pause} at the configured rate, and no longer makes up for missed writes. */
+    void resumeWithoutCatchUp() {
+        catchUpEnabled = false;
         resume();
     }
 
     /** Stops writing, and goes on as a consumer that finds no work. A batch that has begun is still sent. */
-    void onlyPoll() {
-        onlyPolls = true;
+    void switchToPolling() {
+        pollOnly = true;
     }
 
-    /** Whether the source has answered a poll since {@link #onlyPoll}. */
+    /** Whether the source has answered a poll since {@link #switchToPolling}. */
     boolean hasPolled() {
         return polled;
     }
 
     /** Stops without waiting for replies, which a paused source does not send. Those writes have the outcome "unknown". */
-    void abandon() throws InterruptedException {
+    void abort() throws InterruptedException {
         stopped = true;
         thread.interrupt();
         stop();
@@ -343,9 +348,9 @@ final class CopyWriter implements AutoCloseable {
     void stop() throws InterruptedException {
         stopped = true;
         thread.join();
-        RuntimeException why = failure;
-        if (why != null) {
-            throw new IllegalStateException("The writer failed: " + why, why);
+        RuntimeException cause = failure;
+        if (cause != null) {
+            throw new IllegalStateException("The writer failed: " + cause, cause);
         }
     }
 
@@ -354,7 +359,7 @@ final class CopyWriter implements AutoCloseable {
         stopped = true;
         if (!closed) {
             closed = true;
-            exclusives.values().forEach(Exclusive::close);
+            exclusivesByHashTag.values().forEach(Exclusive::close);
             source.close();
             threads.close();
         }

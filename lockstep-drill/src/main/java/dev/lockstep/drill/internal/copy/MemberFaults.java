@@ -1,10 +1,10 @@
 package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyResult;
-import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
+import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
 import dev.lockstep.drill.internal.faults.SlotOwners;
 import dev.lockstep.drill.internal.faults.Waiter;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.SyncProgress;
 import io.lettuce.core.cluster.SlotHash;
@@ -19,107 +19,116 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** The faults that only a drill of members has. Several threads may strike at once, each another member. */
+/**
+ * The faults of a copy drill with several members: copier processes that share one copy, each with its own spool (on-disk buffer). Each
+ * fault returns a description of its target. Several threads may inject faults at once, each into a different member.
+ */
 final class MemberFaults {
 
-    private static final Duration BOUND = Duration.ofSeconds(90);
-    private static final int AROUND = 30;
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
+    private static final int SLOT_RADIUS = 30;
 
     private final Copiers copiers;
     private final Waiter waiter;
-    private final Consumer<CopierState> killed;
-    private final AtomicInteger thawed = new AtomicInteger();
-    private final List<String> wrong = new CopyOnWriteArrayList<>();
+    private final Consumer<CopierState> onCopierKilled;
+    private final AtomicInteger supersededCount = new AtomicInteger();
+    private final List<String> violations = new CopyOnWriteArrayList<>();
 
-    MemberFaults(Copiers copiers, Waiter waiter, Consumer<CopierState> killed) {
+    MemberFaults(Copiers copiers, Waiter waiter, Consumer<CopierState> onCopierKilled) {
         this.copiers = copiers;
         this.waiter = waiter;
-        this.killed = killed;
+        this.onCopierKilled = onCopierKilled;
     }
 
-    private String name(Strike strike) {
-        return "member " + strike.pick() + "/" + copiers.all().size();
+    private String memberName(PlannedFault planned) {
+        return "member " + planned.selector() + "/" + copiers.all().size();
     }
 
-    String kill(Strike strike) throws InterruptedException {
-        Copier copier = copiers.get(strike.pick());
-        killed.accept(copier.kill());
-        TimeUnit.MILLISECONDS.sleep(strike.lasting().toMillis());
+    String kill(PlannedFault planned) throws InterruptedException {
+        Copier copier = copiers.get(planned.selector());
+        onCopierKilled.accept(copier.kill());
+        TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
         copier.start();
-        return name(strike);
+        return memberName(planned);
     }
 
-    String replace(Strike strike) throws InterruptedException {
-        copiers.loseSpool(strike.pick());
-        return kill(strike) + " and its spool";
+    String replace(PlannedFault planned) throws InterruptedException {
+        copiers.discardSpool(planned.selector());
+        return kill(planned) + " and its spool";
     }
 
-    String freeze(Strike strike) throws InterruptedException {
-        Runnable thaw = copiers.get(strike.pick()).freeze();
+    String freeze(PlannedFault planned) throws InterruptedException {
+        Runnable thaw = copiers.get(planned.selector()).freeze();
         try {
-            TimeUnit.MILLISECONDS.sleep(strike.lasting().toMillis());
+            TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
         } finally {
             thaw.run();
         }
-        return name(strike) + " for " + Words.duration(strike.lasting());
-    }
-
-    /** The frozen member wakes with writes in its buffers that its successor has applied by then. */
-    String supersede(Strike strike) throws InterruptedException {
-        Copier copier = copiers.get(strike.pick());
-        long from = waiter.clock().getAsLong();
-        Runnable thaw = copier.freeze();
-        CompletableFuture<Copier.Ending> former;
-        try {
-            copiers.loseSpool(strike.pick()); // the frozen process has locked its own
-            former = copier.supersede();
-            waiter.await(
-                    () -> copier.state().phase() != SyncProgress.Phase.CONNECTING,
-                    BOUND,
-                    "a successor of " + name(strike) + " begins");
-            TimeUnit.MILLISECONDS.sleep(strike.lasting().toMillis());
-        } finally {
-            thaw.run();
-        }
-        long frozen = waiter.clock().getAsLong() - from;
-        thawed.incrementAndGet();
-        if (!waiter.holdsWithin(former::isDone, BOUND)) {
-            wrong.add(name(strike) + " still runs " + Words.duration(BOUND) + " after it was thawed");
-        } else if (former.join().begun() && !former.join().why().contains("no longer copies")) {
-            wrong.add(name(strike) + " ended with: " + former.join().why());
-        }
-        return name(strike) + " for " + Words.seconds(frozen);
-    }
-
-    CopyResult.Judged finding() {
-        return CopyJudge.finding("thawed members that did not give way to their successor", thawed.get(), wrong);
+        return memberName(planned) + " for " + Formats.duration(planned.duration());
     }
 
     /**
-     * Slots that change members, because they go to a neighbouring shard, and the members get the shards in turn. The writer keeps
-     * writing to some of them.
+     * Freezes a member until a successor has taken over, and checks that it then exits. It resumes with buffered writes that its successor
+     * has already applied.
      */
-    static CopyStriker.Move move(CopySide source, int pick) {
-        List<Integer> busy = CopyWorkload.listsOfCluster().stream()
+    String supersede(PlannedFault planned) throws InterruptedException {
+        Copier copier = copiers.get(planned.selector());
+        long startNanos = waiter.nanoClock().getAsLong();
+        Runnable thaw = copier.freeze();
+        CompletableFuture<Copier.Exit> supersededExit;
+        try {
+            copiers.discardSpool(planned.selector()); // the frozen process has locked its own
+            supersededExit = copier.supersede();
+            waiter.await(
+                    () -> copier.state().phase() != SyncProgress.Phase.CONNECTING,
+                    TIMEOUT,
+                    "a successor of " + memberName(planned) + " begins");
+            TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+        } finally {
+            thaw.run();
+        }
+        long frozenNanos = waiter.nanoClock().getAsLong() - startNanos;
+        supersededCount.incrementAndGet();
+        if (!waiter.tryAwait(supersededExit::isDone, TIMEOUT)) {
+            violations.add(memberName(planned) + " still runs " + Formats.duration(TIMEOUT) + " after it was thawed");
+        } else if (supersededExit.join().hadStartedCopying()
+                && !supersededExit.join().lastOutput().contains("no longer copies")) {
+            violations.add(memberName(planned) + " ended with: "
+                    + supersededExit.join().lastOutput());
+        }
+        return memberName(planned) + " for " + Formats.seconds(frozenNanos);
+    }
+
+    CopyResult.Judged finding() {
+        return CopyChecks.finding(
+                "thawed members that did not give way to their successor", supersededCount.get(), violations);
+    }
+
+    /**
+     * Chooses slots to move to a neighbouring shard. That hands them to another member, because shards are assigned round-robin. The writer
+     * keeps writing to some of them.
+     */
+    static CopyFaultInjector.Move chooseMove(CopySide source, int selector) {
+        List<Integer> busySlots = CopyWorkload.clusterListKeys().stream()
                 .map(SlotHash::getSlot)
                 .distinct()
                 .toList();
-        int middle = busy.get(pick % busy.size());
-        LocalServer from = source.deployment().primary(middle);
-        int[] ports = SlotOwners.ports(from);
-        Set<Integer> others = IntStream.range(0, busy.size())
-                .filter(i -> (i + pick) % 3 == 0)
-                .mapToObj(busy::get)
+        int centreSlot = busySlots.get(selector % busySlots.size());
+        LocalServer from = source.deployment().primary(centreSlot);
+        int[] ownerPorts = SlotOwners.ownerPorts(from);
+        Set<Integer> otherBusySlots = IntStream.range(0, busySlots.size())
+                .filter(i -> (i + selector) % 3 == 0)
+                .mapToObj(busySlots::get)
                 .collect(Collectors.toSet());
-        List<Integer> slots = IntStream.range(0, ports.length)
-                .filter(slot ->
-                        ports[slot] == from.port() && (Math.abs(slot - middle) <= AROUND || others.contains(slot)))
+        List<Integer> slots = IntStream.range(0, ownerPorts.length)
+                .filter(slot -> ownerPorts[slot] == from.port()
+                        && (Math.abs(slot - centreSlot) <= SLOT_RADIUS || otherBusySlots.contains(slot)))
                 .boxed()
                 .toList();
-        int next = middle;
+        int neighbourSlot = centreSlot;
         do {
-            next = (next + ports.length / source.shards()) % ports.length;
-        } while (ports[next] == from.port());
-        return new CopyStriker.Move(from, source.deployment().primary(next), slots);
+            neighbourSlot = (neighbourSlot + ownerPorts.length / source.shards()) % ownerPorts.length;
+        } while (ownerPorts[neighbourSlot] == from.port());
+        return new CopyFaultInjector.Move(from, source.deployment().primary(neighbourSlot), slots);
     }
 }

@@ -6,20 +6,21 @@ import dev.lockstep.local.LocalRedis;
 import java.util.List;
 
 /**
- * How a source refuses PSYNC, SYNC and CONFIG, as a managed service does, and how it tells which keys change.
+ * The restrictions of a copy drill's source that refuses PSYNC, SYNC and CONFIG, as a managed service does.
  *
- * @param renamed whether the commands are renamed away, so that the source cannot have replicas; if not, an ACL refuses them to the
- *     copier's user
- * @param pauses whether the copier's user may send CLIENT PAUSE
+ * @param changes how the source reports changed keys
+ * @param commandsRenamed whether the commands are disabled with rename-command, so that the source cannot have replicas; if not, an ACL
+ *     denies them to the copier's user
+ * @param allowsPause whether the copier's user may send CLIENT PAUSE
  */
-record SourceWithoutPsync(Changes changes, boolean renamed, boolean pauses) {
+record SourceWithoutPsync(Changes changes, boolean commandsRenamed, boolean allowsPause) {
 
     static final String USER = "copier";
 
     /** Adds the copier's user to the servers' configuration file, which a restarted server reads again. */
     void configure(LocalRedis servers, String password) {
-        servers.replicas(renamed ? 0 : 1);
-        if (renamed) {
+        servers.replicas(commandsRenamed ? 0 : 1);
+        if (commandsRenamed) {
             List.of("PSYNC", "SYNC", "CONFIG").forEach(name -> servers.config("rename-command", name + " \"\""));
         }
         if (changes == Changes.EVENTS) {
@@ -28,41 +29,41 @@ record SourceWithoutPsync(Changes changes, boolean renamed, boolean pauses) {
         servers.config(
                 "user",
                 USER + " on >" + password + " ~* allchannels +@all"
-                        + (renamed ? "" : " -psync -sync -config")
-                        + clientRights()
+                        + (commandsRenamed ? "" : " -psync -sync -config")
+                        + clientAclRules()
                         + (changes == Changes.NONE ? " -psubscribe" : ""));
     }
 
     /** Redis 6.2 cannot refuse one subcommand, so this refuses all, and allows some again. */
-    private String clientRights() {
-        if (changes == Changes.TRACKING && pauses) {
+    private String clientAclRules() {
+        if (changes == Changes.TRACKING && allowsPause) {
             return "";
         }
         return " -client +client|setname +client|list"
                 + (changes == Changes.TRACKING ? " +client|id +client|tracking" : "")
-                + (pauses ? " +client|pause +client|unpause" : "");
+                + (allowsPause ? " +client|pause +client|unpause" : "");
     }
 
     /**
-     * Judges whether the copiers learnt of changes in the way that this source allows.
+     * Checks that the copiers detected changes by the mechanism that this source allows.
      *
-     * @param said what they have said about copying key by key; a feed that misses a change makes them say so, too
+     * @param reports their messages about copying key by key; they also print one if a change notification was missed
      */
-    CopyResult.Judged judge(List<String> said) {
+    CopyResult.Judged checkChangeDetection(List<String> reports) {
         String expected = switch (changes) {
             case TRACKING -> "CLIENT TRACKING tells";
             case EVENTS -> "Keyspace events tell";
             case NONE -> "Nothing tells";
         };
-        String way = switch (changes) {
+        String mechanism = switch (changes) {
             case TRACKING -> "told by CLIENT TRACKING";
             case EVENTS -> "told by keyspace events";
             case NONE -> "in rounds";
         };
-        List<String> wrong = said.isEmpty()
+        List<String> violations = reports.isEmpty()
                 ? List.of("no copier said that it copies key by key")
-                : said.stream().filter(how -> !how.contains(expected)).toList();
-        return CopyJudge.finding(
-                "copiers that went another way than key by key, " + way, Math.max(1, said.size()), wrong);
+                : reports.stream().filter(report -> !report.contains(expected)).toList();
+        return CopyChecks.finding(
+                "copiers that went another way than key by key, " + mechanism, Math.max(1, reports.size()), violations);
     }
 }

@@ -1,6 +1,6 @@
 /**
- * The drill of {@code sync}: a writer, a copier in a process of its own, the faults of both sides, and the judges that compare them. Begin
- * at {@code CopyExecution}.
+ * The copy drill, a fault-injection test of {@code sync}: a writer to the source, a copier in a child process, the faults of source and
+ * target, and the checks that compare them. Start reading at {@code CopyExecution}.
  */
 @NullMarked
 package dev.lockstep.drill.internal.copy;

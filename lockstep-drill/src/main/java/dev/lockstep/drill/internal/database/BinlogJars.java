@@ -5,7 +5,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The libraries that a follower needs beside MySQL or MariaDB. Like their JDBC driver, they do not come with the command. */
+/**
+ * Locates the libraries needed to read the binlog of MySQL or MariaDB. Like their JDBC driver, they are not bundled with the command-line
+ * tool.
+ */
 public final class BinlogJars {
 
     private static final List<String> NAMES = List.of("mysql-binlog-connector-java", "zstd-jni");
@@ -13,17 +16,17 @@ public final class BinlogJars {
     private BinlogJars() {}
 
     /** @throws IllegalArgumentException if the driver's folder lacks one, or has several of a name */
-    public static List<Path> beside(Path driver) {
+    public static List<Path> findNextTo(Path driver) {
         File folder = driver.toAbsolutePath().toFile().getParentFile();
         List<Path> jars = new ArrayList<>();
         for (String name : NAMES) {
-            File[] found = folder.listFiles((any, file) -> file.startsWith(name) && file.endsWith(".jar"));
-            if (found == null || found.length != 1) {
+            File[] matches = folder.listFiles((any, file) -> file.startsWith(name) && file.endsWith(".jar"));
+            if (matches == null || matches.length != 1) {
                 throw new IllegalArgumentException("--follow needs one jar of " + name + " beside the driver, in "
                         + folder + "; put the jars of io.debezium:mysql-binlog-connector-java and of its dependency"
                         + " zstd-jni there");
             }
-            jars.add(found[0].toPath());
+            jars.add(matches[0].toPath());
         }
         return jars;
     }

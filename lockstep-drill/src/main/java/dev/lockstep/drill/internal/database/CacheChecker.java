@@ -4,10 +4,10 @@ import dev.lockstep.drill.Disagreement;
 import dev.lockstep.drill.Disagreement.Finding;
 import dev.lockstep.drill.Disagreement.Occurrence;
 import dev.lockstep.drill.internal.database.CacheHistory.Commit;
-import dev.lockstep.drill.internal.database.CacheHistory.Lapse;
+import dev.lockstep.drill.internal.database.CacheHistory.InvalidationGap;
 import dev.lockstep.drill.internal.database.CacheHistory.Read;
-import dev.lockstep.drill.internal.database.CachedSubject.Promise;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.database.CacheUnderTest.Promise;
+import dev.lockstep.drill.internal.report.Formats;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -17,149 +17,163 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds where a cache and its database disagreed. Pure functions of a history.
+ * Finds stale and uncommitted values in the recorded reads of a database cache. Pure functions of a drill's history; times are nanoseconds
+ * since its first call.
  *
- * <p>They report a violation only if every possible course of events breaks a promise. A commit must be visible from when it returned,
- * or from when the writer notified the cache, or from a bound later. A value may be visible from when its commit began. A failover may lose a notification.
- * The writer's process then repeats it, and until then other processes may read the older value.
+ * <p>A violation is reported only if every possible course of events breaks the cache's guarantee. Depending on that guarantee, a commit
+ * must be visible from when it returned, from when the writer invalidated the cache, or once a staleness bound has passed. A value may be
+ * visible from when its commit began. A Redis failover may lose an invalidation. The writer's process then resends it, and during this
+ * <em>invalidation gap</em> other processes may read the older value.
  */
 final class CacheChecker {
     private final CacheHistory history;
     private final Promise promise;
-    private final ReplicaExcuse excuse;
-    /** The one that began last comes first. */
-    private final List<Lapse> lapses;
+    private final ReplicaReadExemption exemption;
+    /** Sorted by start time, latest first. */
+    private final List<InvalidationGap> gaps;
 
     /** For each row, the time from which each version must be visible. */
-    private final Map<Integer, TreeMap<Long, Commit>> floors = new HashMap<>();
+    private final Map<Integer, TreeMap<Long, Commit>> requiredCommitsByRow = new HashMap<>();
 
-    private CacheChecker(CacheHistory history, Promise promise, ReplicaExcuse excuse) {
+    private CacheChecker(CacheHistory history, Promise promise, ReplicaReadExemption exemption) {
         this.history = history;
         this.promise = promise;
-        this.excuse = excuse;
-        this.lapses = history.lapses().stream()
-                .filter(lapse -> promise == Promise.SINCE_NOTIFIED)
-                .sorted(Comparator.comparingLong(Lapse::from).reversed())
+        this.exemption = exemption;
+        this.gaps = history.invalidationGaps().stream()
+                .filter(gap -> promise == Promise.SINCE_NOTIFIED)
+                .sorted(Comparator.comparingLong(InvalidationGap::fromNanos).reversed())
                 .toList();
         history.commits().stream()
-                .filter(commit -> promise.since(commit) != CacheHistory.NEVER)
-                .sorted(Comparator.comparingLong(promise::since))
-                .forEach(this::raise);
+                .filter(commit -> promise.visibleFromNanos(commit) != CacheHistory.NEVER)
+                .sorted(Comparator.comparingLong(promise::visibleFromNanos))
+                .forEach(this::addRequiredCommit);
     }
 
-    private void raise(Commit commit) {
-        TreeMap<Long, Commit> floor = floors.computeIfAbsent(commit.row(), row -> new TreeMap<>());
-        if (floor.isEmpty()
-                || floor.lastEntry().getValue().made().number() < commit.made().number()) {
-            floor.put(promise.since(commit), commit);
+    private void addRequiredCommit(Commit commit) {
+        TreeMap<Long, Commit> requiredByTime =
+                requiredCommitsByRow.computeIfAbsent(commit.row(), row -> new TreeMap<>());
+        if (requiredByTime.isEmpty()
+                || requiredByTime.lastEntry().getValue().version().number()
+                        < commit.version().number()) {
+            requiredByTime.put(promise.visibleFromNanos(commit), commit);
         }
     }
 
     /** One finding for each {@link Disagreement}, in their order. */
-    static List<Finding> check(CacheHistory history, Promise promise, ReplicaExcuse excuse) {
-        CacheChecker checker = new CacheChecker(history, promise, excuse);
-        return List.of(checker.oldReads(), checker.leftOld(), checker.neverCommitted());
+    static List<Finding> check(CacheHistory history, Promise promise, ReplicaReadExemption exemption) {
+        CacheChecker checker = new CacheChecker(history, promise, exemption);
+        return List.of(checker.findStaleReads(), checker.findRowsLeftStale(), checker.findUncommittedReads());
     }
 
     /** The newest version that a read must see if it begins at this moment; null if any will do. */
-    private @Nullable Commit floor(int row, long moment) {
-        Map.Entry<Long, Commit> last = floors.getOrDefault(row, new TreeMap<>()).lowerEntry(moment);
+    private @Nullable Commit requiredCommit(int row, long atNanos) {
+        Map.Entry<Long, Commit> last =
+                requiredCommitsByRow.getOrDefault(row, new TreeMap<>()).lowerEntry(atNanos);
         return last == null ? null : last.getValue();
     }
 
-    /** The time up to which a read that begins at this moment must see all commits. Lapses that overlap count as one. */
-    private long dueUntil(long invoked) {
-        long moment = invoked;
-        for (Lapse lapse : lapses) {
-            // After the repetition, a pod may remember a value or the name of a cleared cache for at most a lease.
-            if (lapse.from() <= moment && moment - CacheKind.LEASE.toNanos() <= lapse.to()) {
-                moment = lapse.from();
+    /** The time up to which a read that begins at the given time must see all commits. Overlapping gaps count as one. */
+    private long visibilityCutoffNanos(long invokedNanos) {
+        long cutoffNanos = invokedNanos;
+        for (InvalidationGap gap : gaps) {
+            // After the resend, a process may keep a value, or the generation token of a cleared cache, for at most
+            // one near-cache lease.
+            if (gap.fromNanos() <= cutoffNanos && cutoffNanos - CacheKind.NEAR_CACHE_LEASE.toNanos() <= gap.toNanos()) {
+                cutoffNanos = gap.fromNanos();
             }
         }
-        return moment;
+        return cutoffNanos;
     }
 
-    private Finding oldReads() {
-        List<Occurrence> found = new ArrayList<>();
+    private Finding findStaleReads() {
+        List<Occurrence> violations = new ArrayList<>();
         for (Read read : history.reads()) {
-            Commit missed = floor(read.row(), dueUntil(read.invoked()));
-            if (missed != null && isOlder(read, missed.made())) {
-                found.add(new Occurrence(
-                        read.returned(),
-                        "Row " + read.row() + ": a read from " + Words.at(read.invoked()) + " to "
-                                + Words.at(read.returned()) + " got " + read.seen() + "; " + missed.made() + " "
-                                + since(missed) + explanation(read)));
+            Commit missed = requiredCommit(read.row(), visibilityCutoffNanos(read.invokedNanos()));
+            if (missed != null && isStale(read, missed.version())) {
+                violations.add(new Occurrence(
+                        read.returnedNanos(),
+                        "Row " + read.row() + ": a read from " + Formats.timestamp(read.invokedNanos()) + " to "
+                                + Formats.timestamp(read.returnedNanos()) + " got " + read.version() + "; "
+                                + missed.version() + " "
+                                + describeCommit(missed) + explanation(read)));
             }
         }
-        return finding(Disagreement.OLD_READ, history.reads().size(), found);
+        return finding(Disagreement.OLD_READ, history.reads().size(), violations);
     }
 
-    /** A read that got no version at all is not old: {@link #neverCommitted} reports it. */
-    private boolean isOlder(Read read, RowVersion due) {
-        return !read.seen().equals(RowVersion.NONE)
-                && read.seen().number() < due.number()
-                && !excuse.covers(read, promise);
+    /** A read that got no version at all is not old: {@link #findUncommittedReads} reports it. */
+    private boolean isStale(Read read, RowVersion required) {
+        return !read.version().equals(RowVersion.NONE)
+                && read.version().number() < required.number()
+                && !exemption.covers(read, promise);
     }
 
-    /** Says where the value came from, and when the last lost notifications were repeated. Both help to find the cause. */
+    /** Describes where the value came from, and when the last lost invalidations were resent. Both help to find the cause. */
     private String explanation(Read read) {
         String origin = read.origin().isEmpty() ? "" : "; " + read.reader() + " read it, and " + read.origin();
         return origin
-                + lapses.stream()
-                        .map(Lapse::to)
-                        .filter(to -> to < read.invoked())
+                + gaps.stream()
+                        .map(InvalidationGap::toNanos)
+                        .filter(endNanos -> endNanos < read.invokedNanos())
                         .max(Comparator.naturalOrder())
-                        .map(to -> "; what the last failover lost had been repeated by " + Words.at(to))
+                        .map(endNanos ->
+                                "; what the last failover lost had been repeated by " + Formats.timestamp(endNanos))
                         .orElse("");
     }
 
-    private String since(Commit commit) {
-        return "had been committed at " + Words.at(commit.ended())
-                + (promise == Promise.SINCE_NOTIFIED ? ", and the cache told at " + Words.at(commit.notified()) : "");
+    private String describeCommit(Commit commit) {
+        return "had been committed at " + Formats.timestamp(commit.endedNanos())
+                + (promise == Promise.SINCE_NOTIFIED
+                        ? ", and the cache told at " + Formats.timestamp(commit.notifiedNanos())
+                        : "");
     }
 
-    private Finding leftOld() {
-        List<Occurrence> found = new ArrayList<>();
-        history.rest().forEach((row, rest) -> {
-            Commit last = floor(row, CacheHistory.NEVER);
+    private Finding findRowsLeftStale() {
+        List<Occurrence> violations = new ArrayList<>();
+        history.finalStates().forEach((row, finalState) -> {
+            Commit last = requiredCommit(row, CacheHistory.NEVER);
             // The database knows what was committed, but not which notifications the cache got.
-            RowVersion due = promise != Promise.SINCE_NOTIFIED || last == null ? rest.stored() : last.made();
-            boolean isDue = promise != Promise.SINCE_NOTIFIED || last != null;
-            rest.reads().stream()
-                    .filter(read -> isDue && isOlder(read, due))
+            RowVersion required =
+                    promise != Promise.SINCE_NOTIFIED || last == null ? finalState.stored() : last.version();
+            boolean hasRequiredVersion = promise != Promise.SINCE_NOTIFIED || last != null;
+            finalState.reads().stream()
+                    .filter(read -> hasRequiredVersion && isStale(read, required))
                     .findFirst()
-                    .ifPresent(read -> found.add(new Occurrence(
+                    .ifPresent(read -> violations.add(new Occurrence(
                             CacheHistory.NEVER,
-                            "Row " + row + " is " + read.seen() + " in the cache, and " + rest.stored()
-                                    + " in the database" + (last == null ? "" : "; " + last.made() + " " + since(last))
+                            "Row " + row + " is " + read.version() + " in the cache, and " + finalState.stored()
+                                    + " in the database"
+                                    + (last == null ? "" : "; " + last.version() + " " + describeCommit(last))
                                     + explanation(read))));
         });
-        return finding(Disagreement.LEFT_OLD, history.rest().size(), found);
+        return finding(Disagreement.LEFT_OLD, history.finalStates().size(), violations);
     }
 
-    private Finding neverCommitted() {
+    private Finding findUncommittedReads() {
         Map<Integer, Map<RowVersion, Long>> committed = new HashMap<>();
         history.commits()
                 .forEach(commit -> committed
                         .computeIfAbsent(commit.row(), row -> new HashMap<>())
-                        .put(commit.made(), commit.invoked()));
-        List<Occurrence> found = new ArrayList<>();
+                        .put(commit.version(), commit.invokedNanos()));
+        List<Occurrence> violations = new ArrayList<>();
         List<Read> reads = new ArrayList<>(history.reads());
-        history.rest().values().forEach(rest -> reads.addAll(rest.reads()));
+        history.finalStates().values().forEach(finalState -> reads.addAll(finalState.reads()));
         for (Read read : reads) {
-            Long since = committed.getOrDefault(read.row(), Map.of()).get(read.seen());
-            if (!read.seen().equals(RowVersion.FIRST) && (since == null || since > read.returned())) {
-                found.add(new Occurrence(
-                        read.returned(),
-                        "Row " + read.row() + ": a read got " + read.seen() + " at " + Words.at(read.returned())
-                                + ", which " + (since == null ? "nobody ever committed" : "was committed later")));
+            Long commitStartNanos = committed.getOrDefault(read.row(), Map.of()).get(read.version());
+            if (!read.version().equals(RowVersion.FIRST)
+                    && (commitStartNanos == null || commitStartNanos > read.returnedNanos())) {
+                violations.add(new Occurrence(
+                        read.returnedNanos(),
+                        "Row " + read.row() + ": a read got " + read.version() + " at "
+                                + Formats.timestamp(read.returnedNanos()) + ", which "
+                                + (commitStartNanos == null ? "nobody ever committed" : "was committed later")));
             }
         }
-        return finding(Disagreement.NEVER_COMMITTED, reads.size(), found);
+        return finding(Disagreement.NEVER_COMMITTED, reads.size(), violations);
     }
 
-    private static Finding finding(Disagreement what, long judged, List<Occurrence> found) {
-        found.sort(Comparator.comparingLong(Occurrence::atNanos));
-        return new Finding(what, judged, found);
+    private static Finding finding(Disagreement kind, long checkedCount, List<Occurrence> violations) {
+        violations.sort(Comparator.comparingLong(Occurrence::atNanos));
+        return new Finding(kind, checkedCount, violations);
     }
 }

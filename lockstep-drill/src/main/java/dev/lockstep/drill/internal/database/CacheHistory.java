@@ -6,90 +6,97 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * All that happened to one cache and its rows. Times are nanoseconds since the first call.
+ * The recorded reads, commits and failures of one cache in a database drill, from all pods (application processes). Times are nanoseconds
+ * since the drill's first call.
  *
- * @param rest each row after all threads had ended; without rows that no pod could read
- * @param parts how long the cache held up each transaction
+ * @param finalStates the state of each row after all threads had ended; without rows that no pod could read
+ * @param overheads the latency that the cache added to each transaction
  * @param samples the running totals of reads and hits
  */
 record CacheHistory(
         List<Read> reads,
         List<Commit> commits,
-        Map<Integer, AtRest> rest,
+        Map<Integer, FinalRowState> finalStates,
         List<Failure> failures,
-        List<Part> parts,
+        List<CommitOverhead> overheads,
         List<Sample> samples,
-        List<Lapse> lapses) {
+        List<InvalidationGap> invalidationGaps) {
 
     /** The time of an event that never happened. */
     static final long NEVER = DatabaseOutage.NEVER;
 
-    /** Whether a read's own load went to a replica of the database. */
-    enum Replica {
+    /** Whether a read loaded its row from a database replica. */
+    enum ReplicaLoad {
         NO,
-        /** It did, and the cache did not count that. */
+        /** It did, but the cache's counter of replica reads did not increase. */
         UNCOUNTED,
-        /** It did, and the cache counted that. */
+        /** It did, and the cache's counter of replica reads increased. */
         COUNTED
     }
 
     /**
-     * What a reader got for a row.
+     * One read of a row.
      *
-     * @param reader the name of its thread
-     * @param origin the load that gave the value, in words; empty if unknown
+     * @param version the version returned
+     * @param invokedNanos when the read began
+     * @param returnedNanos when it ended
+     * @param reader the name of the reading thread
+     * @param origin a description of the database load that produced the value; empty if unknown
      */
     record Read(
             int row,
-            RowVersion seen,
-            long invoked,
-            long returned,
-            Replica replica,
+            RowVersion version,
+            long invokedNanos,
+            long returnedNanos,
+            ReplicaLoad replica,
             int pod,
             String reader,
             String origin)
             implements Serializable {
 
         boolean fromReplica() {
-            return replica != Replica.NO;
+            return replica != ReplicaLoad.NO;
         }
     }
 
     /**
-     * A new version of one row.
+     * The commit of a new version of one row.
      *
-     * @param ended when the commit returned; {@link #NEVER} if its outcome is unknown
-     * @param notified when the writer had notified the cache; {@link #NEVER} if the writer died first
+     * @param version the version written
+     * @param invokedNanos when the commit began
+     * @param endedNanos when the commit returned; {@link #NEVER} if its outcome is unknown
+     * @param notifiedNanos when the writer had invalidated the cache; {@link #NEVER} if the writer died first
      */
-    record Commit(int row, RowVersion made, long invoked, long ended, long notified) implements Serializable {}
+    record Commit(int row, RowVersion version, long invokedNanos, long endedNanos, long notifiedNanos)
+            implements Serializable {}
 
     /** What each pod read for a row at the end, and what the database had. */
-    record AtRest(List<Read> reads, RowVersion stored) {}
+    record FinalRowState(List<Read> reads, RowVersion stored) {}
 
     /** A call that ended with an exception. */
-    record Failure(long at, String what, boolean isRead) implements Serializable {}
+    record Failure(long atNanos, String reason, boolean isRead) implements Serializable {}
 
-    /** How long the cache held up a transaction. */
-    record Part(long from, long nanos) implements Serializable {}
+    /** The latency that the cache added to a transaction. */
+    record CommitOverhead(long fromNanos, long nanos) implements Serializable {}
 
     /** The running totals at one moment. */
-    record Sample(long at, long reads, Caching.Counts counts) {}
+    record Sample(long atNanos, long reads, CacheAdapter.Counts counts) {}
 
     /**
-     * A period in which a failover may have lost a notification that the writer has not repeated yet.
+     * A period in which a Redis failover may have lost a cache invalidation that the writer has not resent yet.
      *
-     * @param from earlier notifications are not lost
-     * @param to by this time, all lost notifications have been repeated
+     * @param fromNanos earlier invalidations are not lost
+     * @param toNanos by this time, all lost invalidations have been resent
      */
-    record Lapse(long from, long to) implements Serializable {}
+    record InvalidationGap(long fromNanos, long toNanos) implements Serializable {}
 
     CacheHistory {
         reads = List.copyOf(reads);
         commits = List.copyOf(commits);
-        rest = Map.copyOf(rest);
+        finalStates = Map.copyOf(finalStates);
         failures = List.copyOf(failures);
-        parts = List.copyOf(parts);
+        overheads = List.copyOf(overheads);
         samples = List.copyOf(samples);
-        lapses = List.copyOf(lapses);
+        invalidationGaps = List.copyOf(invalidationGaps);
     }
 }

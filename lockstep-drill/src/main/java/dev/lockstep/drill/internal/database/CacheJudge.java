@@ -8,12 +8,12 @@ import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.PodFault;
 import dev.lockstep.drill.Throughput;
 import dev.lockstep.drill.Verdict;
-import dev.lockstep.drill.internal.database.CacheHistory.Part;
+import dev.lockstep.drill.internal.database.CacheHistory.CommitOverhead;
 import dev.lockstep.drill.internal.database.CacheHistory.Sample;
-import dev.lockstep.drill.internal.database.CachedSubject.Promise;
+import dev.lockstep.drill.internal.database.CacheUnderTest.Promise;
 import dev.lockstep.drill.internal.report.CallBuckets;
 import dev.lockstep.drill.internal.report.CallBuckets.Series;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -21,206 +21,220 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Turns the history of a cache into a verdict and figures. A pure function. */
+/**
+ * Derives the verdict and the statistics of one cache from its history in a database drill: INVALID if there is a violation or a stuck
+ * writer, UNKNOWN if the drill gathered too little evidence, and VALID otherwise. A pure function.
+ */
 final class CacheJudge {
     /** If more than one in this many calls fails, the cache may have kept its promise by refusing calls. */
-    private static final int SERVED_PER_FAILED = 100;
+    private static final int MIN_CALLS_PER_FAILURE = 100;
 
     /** A cache with a lower hit rate may keep its promise by caching nothing. */
-    private static final double LEAST_HITS = 0.2;
+    private static final double MIN_HIT_RATIO = 0.2;
 
     /** The number of reads during the shortest fault, which lasts a tenth of a second. */
-    private static final int READS_PER_FAULT = 20;
+    private static final int MIN_READS_PER_FAULT = 20;
 
     /** Fewer reads give no meaningful hit rate. */
-    private static final int FEWEST_READS = 100;
+    private static final int MIN_READS_FOR_HIT_RATIO = 100;
 
     /**
-     * The faults and failovers under which a cache ran, and what the drill saw of it from outside.
+     * The conditions under which a cache ran.
      *
-     * @param calmNanos when the last fault was over
+     * @param faultsEndNanos when the last fault was over
      * @param failovers how often another node became primary
-     * @param problem why a fault could not be injected, or the servers did not recover; null if all went well
-     * @param outages the faults of the database
-     * @param olderPod the pod in which the cache is of an older release, as in {@link ReplicaExcuse}
-     * @param goneWriters how many of its writers did not {@linkplain Comeback come back}
+     * @param inconclusiveReason why a fault could not be injected, or the servers did not recover; null if all went well
+     * @param outages the database faults
+     * @param olderPod the pod (application process) that runs an older release of the cache; -1 if none does
+     * @param stuckWriters how many of the cache's writer threads never recovered
      */
     record Conditions(
             List<FaultWindow> faults,
-            long calmNanos,
+            long faultsEndNanos,
             long lengthNanos,
             int failovers,
-            @Nullable String problem,
+            @Nullable String inconclusiveReason,
             List<DatabaseOutage> outages,
             List<PodFault> podFaults,
             int olderPod,
-            int goneWriters) {
+            int stuckWriters) {
 
         /** Whether a call may fail then, as it would without a cache. */
-        boolean isOutage(long moment) {
-            return outages.stream().anyMatch(outage -> outage.fromNanos() <= moment && moment <= outage.dueNanos())
+        boolean isOutage(long atNanos) {
+            return outages.stream().anyMatch(outage -> outage.fromNanos() <= atNanos && atNanos <= outage.dueNanos())
                     || podFaults.stream()
                             .anyMatch(fault -> fault.kind() == DatabaseFault.CUT_POD_DATABASE
-                                    && fault.fromNanos() <= moment
-                                    && moment <= fault.healedNanos());
+                                    && fault.fromNanos() <= atNanos
+                                    && atNanos <= fault.healedNanos());
         }
 
-        boolean isCalm(long from) {
-            return from >= calmNanos;
+        boolean isAfterFaults(long fromNanos) {
+            return fromNanos >= faultsEndNanos;
         }
     }
 
     private CacheJudge() {}
 
-    static CacheResult judge(CachedSubject subject, CacheHistory history, Conditions conditions) {
-        ReplicaExcuse excuse = new ReplicaExcuse(conditions.olderPod(), conditions.podFaults());
-        List<Finding> findings = CacheChecker.check(history, subject.promise(), excuse);
-        List<Finding> unexcused = CacheChecker.check(history, subject.promise(), ReplicaExcuse.NONE);
-        List<Finding> strict = CacheChecker.check(history, Promise.SINCE_COMMIT, ReplicaExcuse.NONE);
-        long allowed =
-                (long) strict.get(0).found().size() - unexcused.get(0).found().size();
-        CacheResult.Figures figures = figures(history, conditions, allowed, count(unexcused) - count(findings));
+    static CacheResult judge(CacheUnderTest cache, CacheHistory history, Conditions conditions) {
+        ReplicaReadExemption exemption = new ReplicaReadExemption(conditions.olderPod(), conditions.podFaults());
+        List<Finding> findings = CacheChecker.check(history, cache.promise(), exemption);
+        List<Finding> withoutExemptions = CacheChecker.check(history, cache.promise(), ReplicaReadExemption.NONE);
+        List<Finding> strict = CacheChecker.check(history, Promise.SINCE_COMMIT, ReplicaReadExemption.NONE);
+        // The first finding is that of stale reads.
+        long allowedStaleReads = (long) strict.get(0).found().size()
+                - withoutExemptions.get(0).found().size();
+        CacheResult.Figures figures = figures(
+                history, conditions, allowedStaleReads, violationCount(withoutExemptions) - violationCount(findings));
         return new CacheResult(
-                subject.name(),
-                subject.isControl(),
-                subject.settings(),
+                cache.name(),
+                cache.isControl(),
+                cache.settings(),
                 verdict(history, findings, figures, conditions),
                 findings,
                 figures,
                 throughput(history, findings, conditions.lengthNanos()));
     }
 
-    private static long count(List<Finding> findings) {
+    private static long violationCount(List<Finding> findings) {
         return findings.stream().mapToLong(finding -> finding.found().size()).sum();
     }
 
     private static CacheResult.Figures figures(
-            CacheHistory history, Conditions conditions, long allowed, long excused) {
+            CacheHistory history, Conditions conditions, long allowedStaleReads, long exemptedReads) {
         Map<String, Long> failures = new TreeMap<>();
-        history.failures().forEach(failure -> failures.merge(failure.what(), 1L, Long::sum));
+        history.failures().forEach(failure -> failures.merge(failure.reason(), 1L, Long::sum));
         long transactions = history.commits().stream()
-                .map(commit -> commit.made().writer())
+                .map(commit -> commit.version().writer())
                 .distinct()
                 .count();
-        Caching.Counts counts =
-                history.samples().stream().map(Sample::counts).reduce(Caching.Counts.NONE, (before, last) -> last);
+        CacheAdapter.Counts counts =
+                history.samples().stream().map(Sample::counts).reduce(CacheAdapter.Counts.NONE, (before, last) -> last);
         return new CacheResult.Figures(
                 history.reads().size(),
-                hits(history.samples(), conditions, false),
-                hits(history.samples(), conditions, true),
+                hitRatio(history.samples(), conditions, false),
+                hitRatio(history.samples(), conditions, true),
                 transactions,
                 failures,
-                allowed,
-                part(history.parts(), conditions),
+                allowedStaleReads,
+                summarizeOverhead(history.overheads(), conditions),
                 history.reads().stream().filter(CacheHistory.Read::fromReplica).count(),
-                excused,
+                exemptedReads,
                 counts.nearHits(),
                 counts.refreshes(),
                 conditions.outages().stream()
-                        .mapToLong(outage -> refusedAfter(outage, history, conditions))
+                        .mapToLong(outage -> countLateWriteFailures(outage, history, conditions))
                         .sum());
     }
 
-    private static double hits(List<Sample> samples, Conditions conditions, boolean onlyCalm) {
+    private static double hitRatio(List<Sample> samples, Conditions conditions, boolean onlyAfterFaults) {
         long reads = 0;
         long hits = 0;
         for (int i = 1; i < samples.size(); i++) {
             Sample before = samples.get(i - 1);
-            Sample now = samples.get(i);
-            if (!onlyCalm || conditions.isCalm(before.at())) {
-                reads += now.reads() - before.reads();
-                hits += now.counts().hits() - before.counts().hits();
+            Sample current = samples.get(i);
+            if (!onlyAfterFaults || conditions.isAfterFaults(before.atNanos())) {
+                reads += current.reads() - before.reads();
+                hits += current.counts().hits() - before.counts().hits();
             }
         }
-        return reads < FEWEST_READS ? -1 : Math.min(1, (double) hits / reads);
+        return reads < MIN_READS_FOR_HIT_RATIO ? -1 : Math.min(1, (double) hits / reads);
     }
 
-    private static CacheResult.Part part(List<Part> parts, Conditions conditions) {
-        long[] calm = parts.stream()
-                .filter(part -> conditions.isCalm(part.from()))
-                .mapToLong(Part::nanos)
+    private static CacheResult.Part summarizeOverhead(List<CommitOverhead> overheads, Conditions conditions) {
+        long[] afterFaultsNanos = overheads.stream()
+                .filter(overhead -> conditions.isAfterFaults(overhead.fromNanos()))
+                .mapToLong(CommitOverhead::nanos)
                 .sorted()
                 .toArray();
-        long longest = parts.stream().mapToLong(Part::nanos).max().orElse(0);
-        return calm.length == 0
-                ? new CacheResult.Part(-1, -1, longest)
-                : new CacheResult.Part(calm[calm.length / 2], calm[(int) (calm.length * 0.99)], longest);
+        long maxNanos =
+                overheads.stream().mapToLong(CommitOverhead::nanos).max().orElse(0);
+        return afterFaultsNanos.length == 0
+                ? new CacheResult.Part(-1, -1, maxNanos)
+                : new CacheResult.Part(
+                        afterFaultsNanos[afterFaultsNanos.length / 2],
+                        afterFaultsNanos[(int) (afterFaultsNanos.length * 0.99)],
+                        maxNanos);
     }
 
     private static Verdict verdict(
             CacheHistory history, List<Finding> findings, CacheResult.Figures figures, Conditions conditions) {
-        List<String> broken = findings.stream()
+        List<String> invalidReasons = findings.stream()
                 .filter(finding -> !finding.found().isEmpty())
                 .map(finding -> finding.what().title() + ": "
-                        + Words.number(finding.found().size()) + " of " + Words.number(finding.judged())
+                        + Formats.number(finding.found().size()) + " of " + Formats.number(finding.judged())
                         + " judged")
                 .collect(Collectors.toCollection(ArrayList::new));
-        if (conditions.goneWriters() > 0) {
-            broken.add(Words.count(conditions.goneWriters(), "writer")
-                    + " did not come back, while each writer without a cache finished " + Comeback.PATIENCE
+        if (conditions.stuckWriters() > 0) {
+            invalidReasons.add(Formats.count(conditions.stuckWriters(), "writer")
+                    + " did not come back, while each writer without a cache finished "
+                    + WriterRecovery.TIMEOUT_TRANSACTIONS
                     + " transactions");
         }
-        if (!broken.isEmpty()) {
-            return new Verdict(Verdict.Kind.INVALID, broken);
+        if (!invalidReasons.isEmpty()) {
+            return new Verdict(Verdict.Kind.INVALID, invalidReasons);
         }
-        List<String> doubts = new ArrayList<>();
-        if (conditions.problem() != null) {
-            doubts.add(conditions.problem());
+        List<String> inconclusiveReasons = new ArrayList<>();
+        if (conditions.inconclusiveReason() != null) {
+            inconclusiveReasons.add(conditions.inconclusiveReason());
         }
         if (conditions.failovers() == 0) {
-            doubts.add("No failover happened, so that nothing could come back that was deleted");
+            inconclusiveReasons.add("No failover happened, so that nothing could come back that was deleted");
         }
         for (FaultWindow fault : conditions.faults()) {
-            long within = history.reads().stream()
-                    .filter(read -> read.invoked() < fault.settledNanos() && read.returned() > fault.fromNanos())
+            long readsDuringFault = history.reads().stream()
+                    .filter(read ->
+                            read.invokedNanos() < fault.settledNanos() && read.returnedNanos() > fault.fromNanos())
                     .count();
-            if (within < READS_PER_FAULT) {
-                doubts.add("Only " + within + " reads fell into the fault \"" + fault.text() + "\"; " + READS_PER_FAULT
-                        + " are needed");
+            if (readsDuringFault < MIN_READS_PER_FAULT) {
+                inconclusiveReasons.add("Only " + readsDuringFault + " reads fell into the fault \"" + fault.text()
+                        + "\"; " + MIN_READS_PER_FAULT + " are needed");
             }
         }
         if (figures.commits() == 0) {
-            doubts.add("Nothing was committed");
+            inconclusiveReasons.add("Nothing was committed");
         }
         long failed = history.failures().stream()
-                .filter(failure -> !conditions.isOutage(failure.at()))
+                .filter(failure -> !conditions.isOutage(failure.atNanos()))
                 .count();
         long calls = history.reads().size() + figures.commits() + failed;
-        if (failed * SERVED_PER_FAILED > calls) {
-            doubts.add(Words.number(failed) + " of " + Words.number(calls)
+        if (failed * MIN_CALLS_PER_FAILURE > calls) {
+            inconclusiveReasons.add(Formats.number(failed) + " of " + Formats.number(calls)
                     + " calls failed: it may have kept its promise by refusing");
         }
-        if (figures.hits() >= 0 && figures.hits() < LEAST_HITS) {
-            doubts.add("Redis answered only " + Words.percent(figures.hits())
+        if (figures.hits() >= 0 && figures.hits() < MIN_HIT_RATIO) {
+            inconclusiveReasons.add("Redis answered only " + Formats.percent(figures.hits())
                     + " of the reads: it may have kept its promise by asking the database");
         }
-        int unread = Items.COUNT - history.rest().size();
+        int unread = ItemTable.ROW_COUNT - history.finalStates().size();
         if (unread > 0) {
-            doubts.add(unread + " rows could not be read at the end");
+            inconclusiveReasons.add(unread + " rows could not be read at the end");
         }
-        return new Verdict(doubts.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, doubts);
+        return new Verdict(
+                inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);
     }
 
-    private static long refusedAfter(DatabaseOutage outage, CacheHistory history, Conditions conditions) {
-        long next = conditions.outages().stream()
+    private static long countLateWriteFailures(DatabaseOutage outage, CacheHistory history, Conditions conditions) {
+        long nextOutageNanos = conditions.outages().stream()
                 .mapToLong(DatabaseOutage::fromNanos)
-                .filter(from -> from > outage.fromNanos())
+                .filter(fromNanos -> fromNanos > outage.fromNanos())
                 .min()
                 .orElse(conditions.lengthNanos());
         return history.failures().stream()
-                .filter(failure -> !failure.isRead() && outage.dueNanos() < failure.at() && failure.at() < next)
+                .filter(failure -> !failure.isRead()
+                        && outage.dueNanos() < failure.atNanos()
+                        && failure.atNanos() < nextOutageNanos)
                 .count();
     }
 
     private static Throughput throughput(CacheHistory history, List<Finding> findings, long lengthNanos) {
         CallBuckets buckets = new CallBuckets(lengthNanos);
-        history.reads().forEach(read -> buckets.count(Series.READS, read.returned()));
+        history.reads().forEach(read -> buckets.increment(Series.READS, read.returnedNanos()));
         history.commits().stream()
-                .filter(commit -> commit.ended() != CacheHistory.NEVER)
-                .forEach(commit -> buckets.count(Series.WRITES, commit.ended()));
-        history.failures().forEach(failure -> buckets.count(Series.FAILED, failure.at()));
+                .filter(commit -> commit.endedNanos() != CacheHistory.NEVER)
+                .forEach(commit -> buckets.increment(Series.WRITES, commit.endedNanos()));
+        history.failures().forEach(failure -> buckets.increment(Series.FAILED, failure.atNanos()));
         for (Finding finding : findings) {
-            finding.found().forEach(occurrence -> buckets.count(Series.VIOLATIONS, occurrence.atNanos()));
+            finding.found().forEach(occurrence -> buckets.increment(Series.VIOLATIONS, occurrence.atNanos()));
         }
         return buckets.throughput();
     }

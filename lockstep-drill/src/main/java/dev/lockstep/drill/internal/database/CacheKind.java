@@ -3,16 +3,19 @@ package dev.lockstep.drill.internal.database;
 import java.time.Duration;
 import java.util.List;
 
-/** Each level of Lockstep spreads its rows over three caches, so that near caches and refreshes take part without adding load. */
+/**
+ * The cache variants in a database drill: plain, with a near cache, and with refresh-ahead. The rows of each consistency level are split
+ * among the three, so that all are tested without adding load.
+ */
 enum CacheKind {
     PLAIN(""),
     NEAR("-near"),
     REFRESHED("-refreshed");
 
-    static final Duration LEASE = Duration.ofMillis(50);
+    static final Duration NEAR_CACHE_LEASE = Duration.ofMillis(50);
     static final long NEAR_ENTRIES = 100;
     static final Duration EXPIRY = Duration.ofSeconds(4);
-    static final Duration AHEAD = Duration.ofSeconds(3);
+    static final Duration REFRESH_AHEAD = Duration.ofSeconds(3);
 
     private final String suffix;
 
@@ -37,8 +40,8 @@ enum CacheKind {
         return prefix + suffix;
     }
 
-    /** Those of the rows that are in a cache of this kind. */
-    List<Integer> among(List<Integer> rows) {
+    /** Returns the rows that belong to a cache of this kind. */
+    List<Integer> filterRows(List<Integer> rows) {
         return rows.stream().filter(row -> of(row) == this).toList();
     }
 }

@@ -12,23 +12,27 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/** What runs in a pod of a database drill: its part of every cache. */
+/**
+ * The program that runs in each pod (child JVM) of a database drill: one application instance, with readers and writers for every cache
+ * under test.
+ */
 final class CacheProgram implements PodMain.Program<CacheRun.Status> {
 
     /**
-     * What a pod is started with.
+     * The configuration that the drill sends to a pod.
      *
      * @param pod its number, from 1
-     * @param redis the URI of the servers
-     * @param database the JDBC address
-     * @param log the JDBC address for a follower
+     * @param subjects the caches to run
+     * @param redis the Redis URI
+     * @param database the JDBC URL
+     * @param log the JDBC URL for reading the database's replication log
      * @param driver the jar of the JDBC driver; null if that is on the class path
-     * @param olderRelease the jar of the release that it runs; null for this one
+     * @param olderRelease the jar of the Lockstep release to run; null for the current one
      */
     record Setup(
             int pod,
             long seed,
-            List<CachedSubject> subjects,
+            List<CacheUnderTest> subjects,
             String redis,
             String database,
             String log,
@@ -40,32 +44,32 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
     private final RedisSockets sockets = new RedisSockets();
     private final List<CacheRun> runs = new CopyOnWriteArrayList<>();
     /** Null during the warm-up, in which the drill's clock stands still. */
-    private volatile @Nullable Long origin;
+    private volatile @Nullable Long originNanos;
 
-    private long now() {
-        Long from = origin;
-        return from == null ? 0 : System.nanoTime() - from; // all processes of a machine share that clock
+    private long nowNanos() {
+        Long startNanos = originNanos;
+        return startNanos == null ? 0 : System.nanoTime() - startNanos; // all processes of a machine share that clock
     }
 
     void connect(Setup setup) throws Exception {
         if (setup.driver() != null) {
-            DrillDatabase.register(Path.of(setup.driver()));
+            DrillDatabase.registerDriver(Path.of(setup.driver()));
         }
         OlderRelease older = setup.olderRelease() == null ? null : new OlderRelease(Path.of(setup.olderRelease()));
         ClientResources resources =
                 ClientResources.builder().nettyCustomizer(sockets).build();
-        for (CachedSubject subject : setup.subjects()) {
+        for (CacheUnderTest cache : setup.subjects()) {
             try {
                 runs.add(new CacheRun(
-                        subject, subject.items(runs.size(), setup.isMysql()), setup, resources, older, this::now));
+                        cache, cache.table(runs.size(), setup.isMysql()), setup, resources, older, this::nowNanos));
             } catch (Exception e) {
                 throw new IllegalStateException(
-                        "The cache \"" + subject.name() + "\" cannot begin: " + e.getMessage(), e);
+                        "The cache \"" + cache.name() + "\" cannot begin: " + e.getMessage(), e);
             }
         }
     }
 
-    /** Returns when this pod reads the log for the first cache. */
+    /** Waits until this pod follows the database's replication log for the first cache. */
     void awaitFollowing() throws InterruptedException {
         new Waiter(System::nanoTime).await(runs.get(0)::isFollower, Duration.ofMinutes(1), "a follower");
     }
@@ -73,37 +77,37 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
     /**
      * Starts the readers and writers.
      *
-     * @param origin the time from which the drill's clock counts
+     * @param originNanos the time from which the drill's clock counts
      * @param tags a hash tag for each shard
      */
-    void start(long origin, List<String> tags) throws Exception {
-        this.origin = origin;
+    void start(long originNanos, List<String> tags) throws Exception {
+        this.originNanos = originNanos;
         for (CacheRun run : runs) {
-            run.probe(tags);
+            run.addGapProbes(tags);
         }
         runs.forEach(CacheRun::start);
     }
 
     /** The local ports of the connections to Redis. */
     Set<Integer> redisPorts() {
-        return sockets.ports();
+        return sockets.localPorts();
     }
 
-    /** As {@link CacheRun#hurry}. */
-    void hurry() {
-        runs.forEach(CacheRun::hurry);
+    /** Makes all readers and writers call at once, without waiting for their rate limit. */
+    void wakeWorkers() {
+        runs.forEach(CacheRun::wakeWorkers);
     }
 
-    /** As {@link CacheRun#rush}. */
-    void rush(boolean now) {
-        runs.forEach(run -> run.rush(now));
+    /** Starts or ends a read burst, in which this pod reads more often and does not write. */
+    void setReadBurst(boolean enabled) {
+        runs.forEach(run -> run.setReadBurst(enabled));
     }
 
-    /** Ends the readers and writers. */
-    void settle() throws InterruptedException {
+    /** Stops the readers and writers, and waits for their pending work. */
+    void stopAndDrain() throws InterruptedException {
         runs.forEach(CacheRun::stop);
         for (CacheRun run : runs) {
-            run.settle();
+            run.drain();
         }
     }
 
@@ -116,10 +120,10 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
         return all;
     }
 
-    List<CacheRun.Log> logs() throws InterruptedException {
-        List<CacheRun.Log> all = new ArrayList<>();
+    List<CacheRun.PodHistory> collectHistories() throws InterruptedException {
+        List<CacheRun.PodHistory> all = new ArrayList<>();
         for (CacheRun run : runs) {
-            all.add(run.log());
+            all.add(run.collectHistory());
         }
         return all;
     }

@@ -2,7 +2,7 @@ package dev.lockstep.drill.internal.database;
 
 import dev.lockstep.drill.internal.database.CacheHistory.Failure;
 import dev.lockstep.drill.internal.database.CacheHistory.Read;
-import dev.lockstep.drill.internal.database.CacheHistory.Replica;
+import dev.lockstep.drill.internal.database.CacheHistory.ReplicaLoad;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -10,58 +10,67 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.LongSupplier;
 
-/** Reads rows through a cache, and records the results. One thread reads; any thread may ask for the records. */
+/**
+ * A reader of the database drill: reads rows through a cache, and records the results. One thread reads; any thread may fetch the records.
+ */
 final class CacheReader {
-    private final Caching caching;
+    private final CacheAdapter cache;
     private final int pod;
-    private final CacheRun.Tally tally;
-    private final LongSupplier clock;
+    private final CacheRun.Counters counters;
+    private final LongSupplier nanoClock;
     private final Queue<Read> reads = new ConcurrentLinkedQueue<>();
 
-    CacheReader(Caching caching, int pod, CacheRun.Tally tally, LongSupplier clock) {
-        this.caching = caching;
+    CacheReader(CacheAdapter cache, int pod, CacheRun.Counters counters, LongSupplier nanoClock) {
+        this.cache = cache;
         this.pod = pod;
-        this.tally = tally;
-        this.clock = clock;
+        this.counters = counters;
+        this.nanoClock = nanoClock;
     }
 
     /** Reads rows of one {@link CacheKind} in one call. Returns whether it succeeded. */
     boolean read(List<Integer> rows) {
-        Map<Integer, String> replica = ItemLoader.watch();
-        long countedBefore = caching.replicaAnswers();
-        long invoked = clock.getAsLong();
+        Map<Integer, String> valuesFromReplica = ItemLoader.trackReplicaLoads();
+        long countedBefore = cache.replicaLoadCount();
+        long invokedNanos = nanoClock.getAsLong();
         Map<Integer, String> values;
         try {
             values = rows.size() == 1
-                    ? Collections.singletonMap(rows.get(0), caching.get(rows.get(0)))
-                    : caching.getAll(rows);
+                    ? Collections.singletonMap(rows.get(0), cache.get(rows.get(0)))
+                    : cache.getAll(rows);
         } catch (Exception e) {
-            tally.fail(new Failure(clock.getAsLong(), CacheRun.reason(e), true));
+            counters.recordFailure(new Failure(nanoClock.getAsLong(), CacheRun.describeFailure(e), true));
             return false;
         }
-        long returned = clock.getAsLong();
-        Replica answered = !replica.isEmpty() && isCounted(countedBefore) ? Replica.COUNTED : Replica.UNCOUNTED;
+        long returnedNanos = nanoClock.getAsLong();
+        ReplicaLoad replicaLoad = !valuesFromReplica.isEmpty() && claimReplicaCount(countedBefore)
+                ? ReplicaLoad.COUNTED
+                : ReplicaLoad.UNCOUNTED;
         for (int row : rows) {
             String value = values.get(row);
             reads.add(new Read(
                     row,
                     RowVersion.parse(value),
-                    invoked,
-                    returned,
-                    value != null && value.equals(replica.get(row)) ? answered : Replica.NO,
+                    invokedNanos,
+                    returnedNanos,
+                    value != null && value.equals(valuesFromReplica.get(row)) ? replicaLoad : ReplicaLoad.NO,
                     pod,
                     Thread.currentThread().getName(),
-                    ItemLoader.origin(value).intern())); // so that a pod sends each text once
+                    ItemLoader.origin(value).intern())); // so that each distinct text is serialized only once
         }
-        tally.reads().add(rows.size());
-        tally.calls().increment();
+        counters.reads().add(rows.size());
+        counters.calls().increment();
         return true;
     }
 
-    /** Whether the cache has counted a replica's answer during this call. Each increment of its counter is matched with one call only. */
-    private boolean isCounted(long before) {
-        long now = caching.replicaAnswers();
-        return now > before && tally.replicaAnswers().getAndUpdate(used -> used < now ? used + 1 : used) < now;
+    /**
+     * Returns whether the cache's counter of loads from a database replica increased during this call. Each increment is attributed to one
+     * call only.
+     */
+    private boolean claimReplicaCount(long countBefore) {
+        long count = cache.replicaLoadCount();
+        return count > countBefore
+                && counters.claimedReplicaLoads().getAndUpdate(claimed -> claimed < count ? claimed + 1 : claimed)
+                        < count;
     }
 
     List<Read> reads() {

@@ -2,14 +2,14 @@ package dev.lockstep.drill.internal.database;
 
 import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.drill.internal.database.CacheHistory.Commit;
+import dev.lockstep.drill.internal.database.CacheHistory.CommitOverhead;
 import dev.lockstep.drill.internal.database.CacheHistory.Failure;
-import dev.lockstep.drill.internal.database.CacheHistory.Lapse;
-import dev.lockstep.drill.internal.database.CacheHistory.Part;
+import dev.lockstep.drill.internal.database.CacheHistory.InvalidationGap;
 import dev.lockstep.drill.internal.database.CacheHistory.Read;
-import dev.lockstep.drill.internal.database.CachedSubject.Promise;
+import dev.lockstep.drill.internal.database.CacheUnderTest.Promise;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import io.lettuce.core.resource.ClientResources;
 import java.io.Serializable;
 import java.sql.BatchUpdateException;
@@ -28,25 +28,28 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Runs one cache in one pod: connects it, runs its readers and writers, and collects what they did. It ends with the pod. */
+/**
+ * Runs one cache under test in one pod (child JVM) of a database drill: connects it, runs its reader and writer threads, and collects their
+ * records. It ends with the pod.
+ */
 final class CacheRun {
 
     /**
-     * What all readers and writers share.
+     * The counters that all readers and writers share.
      *
      * @param reads rows that were read
-     * @param transactions the number of the last transaction. No two pods use the same number
-     * @param replicaAnswers how many of the replica's answers that the cache has counted were matched with a call
+     * @param lastTransactionId no two pods use the same ID
+     * @param claimedReplicaLoads how many of the cache's counted loads from a database replica were attributed to a call
      */
-    record Tally(
+    record Counters(
             LongAdder calls,
             LongAdder reads,
             LongAdder failed,
             Queue<Failure> failures,
-            AtomicLong transactions,
-            AtomicLong replicaAnswers) {
+            AtomicLong lastTransactionId,
+            AtomicLong claimedReplicaLoads) {
 
-        Tally(int pod) {
+        Counters(int pod) {
             this(
                     new LongAdder(),
                     new LongAdder(),
@@ -56,7 +59,7 @@ final class CacheRun {
                     new AtomicLong());
         }
 
-        void fail(Failure failure) {
+        void recordFailure(Failure failure) {
             failures.add(failure);
             failed.increment();
         }
@@ -67,136 +70,141 @@ final class CacheRun {
      *
      * @param finished the transactions of each writer
      */
-    record Status(long calls, long reads, long failed, Caching.Counts counts, List<Long> finished)
+    record Status(long calls, long reads, long failed, CacheAdapter.Counts counts, List<Long> finished)
             implements Serializable {}
 
     /**
      * This pod's part of the cache's history.
      *
-     * @param rest the reads after all threads of all pods had ended
-     * @param problem why it cannot prove that the cache was correct; null if it can
+     * @param finalReads the final reads, after all threads of all pods had ended
+     * @param overheads the latency that the cache added to each transaction
+     * @param invalidationGaps the periods in which a failover may have lost invalidations
+     * @param writerTimelines the transaction times of each writer
+     * @param inconclusiveReason why the history is inconclusive; null if it is not
      */
-    record Log(
+    record PodHistory(
             List<Read> reads,
-            List<Read> rest,
+            List<Read> finalReads,
             List<Commit> commits,
             List<Failure> failures,
-            List<Part> parts,
-            List<Lapse> lapses,
-            List<RecoveryChecker.Work> work,
-            @Nullable String problem)
+            List<CommitOverhead> overheads,
+            List<InvalidationGap> invalidationGaps,
+            List<RecoveryChecker.WriterTimeline> writerTimelines,
+            @Nullable String inconclusiveReason)
             implements Serializable {}
 
     private interface Call {
-        void make() throws InterruptedException;
+        void run() throws InterruptedException;
     }
 
-    private static final int WARM_UP = 10;
-    private static final int BEATS_PER_SECOND = 10;
-    private static final Duration LONGEST_CALL = Duration.ofSeconds(15);
+    private static final int WARM_UP_TRANSACTIONS = 10;
+    private static final int HEARTBEATS_PER_SECOND = 10;
+    private static final Duration CALL_TIMEOUT = Duration.ofSeconds(15);
 
-    private final CachedSubject subject;
+    private final CacheUnderTest definition;
     private final int pod;
-    private final LongSupplier clock;
-    private final Tally tally;
-    private final Caching caching;
+    private final LongSupplier nanoClock;
+    private final Counters counters;
+    private final CacheAdapter cache;
     private final List<CacheReader> readers = new ArrayList<>();
     private final List<CacheWriter> writers = new ArrayList<>();
-    private final List<LapseProbe> probes = new ArrayList<>();
+    private final List<InvalidationGapProbe> probes = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
-    private final List<Semaphore> hurries = new ArrayList<>();
-    private final List<Lapse> lapses = new ArrayList<>();
-    private @Nullable String problem;
-    private volatile boolean rush;
+    private final List<Semaphore> wakeUpSignals = new ArrayList<>();
+    private final List<InvalidationGap> invalidationGaps = new ArrayList<>();
+    private @Nullable String inconclusiveReason;
+    private volatile boolean readBurst;
     private volatile boolean stopped;
 
     /** Connects the cache and warms it up, because in production a JVM is seldom new and a cache seldom empty. */
     CacheRun(
-            CachedSubject subject,
-            Items items,
+            CacheUnderTest definition,
+            ItemTable table,
             CacheProgram.Setup setup,
             ClientResources resources,
             @Nullable OlderRelease older,
-            LongSupplier clock)
+            LongSupplier nanoClock)
             throws Exception {
-        this.subject = subject;
-        this.clock = clock;
+        this.definition = definition;
+        this.nanoClock = nanoClock;
         pod = setup.pod();
-        tally = new Tally(pod);
-        HikariDataSource pool = DataSources.limited(setup.database());
-        ItemLoader loader = new ItemLoader(items, workload(setup, 0), clock);
-        caching = subject.connector()
-                .connect(new Caching.ProcessSetup(
+        counters = new Counters(pod);
+        HikariDataSource pool = DataSources.pooled(setup.database());
+        ItemLoader loader = new ItemLoader(table, workload(setup, 0), nanoClock);
+        cache = definition
+                .connector()
+                .connect(new CacheAdapter.ProcessSetup(
                         setup.redis(),
                         resources,
-                        subject.prefix(),
+                        definition.prefix(),
                         pool,
-                        DataSources.none(setup.database()),
+                        DataSources.unpooled(setup.database()),
                         setup.log(),
                         loader,
                         older));
-        for (int i = 0; i < DatabaseWorkload.READERS && !subject.name().equals(CachedSubject.NONE.name()); i++) {
-            CacheReader reader = new CacheReader(caching, pod, tally, clock);
+        for (int i = 0; i < DatabaseWorkload.READERS && !definition.name().equals(CacheUnderTest.NONE.name()); i++) {
+            CacheReader reader = new CacheReader(cache, pod, counters, nanoClock);
             DatabaseWorkload workload = workload(setup, 1 + i);
             readers.add(reader);
-            repeat(
+            addWorker(
                     () -> {
-                        for (int left = rush ? DatabaseWorkload.RUSH : 1; left > 0; left--) {
+                        for (int left = readBurst ? DatabaseWorkload.READ_BURST_FACTOR : 1; left > 0; left--) {
                             reader.read(workload.rowsToRead());
                         }
                     },
                     DatabaseWorkload.READS_PER_SECOND);
         }
-        // An older release may not leave a former primary by itself, and neither do writers that tell nobody.
-        boolean evicts = subject.isControl() || older != null || subject.isFollowed();
+        // An older release may not drop its connections to a former database primary, and neither do writers that
+        // never call the cache.
+        boolean evictOnFailure = definition.isControl() || older != null || definition.isFollowed();
         for (int i = 0; i < DatabaseWorkload.WRITERS; i++) {
-            CacheWriter writer =
-                    new CacheWriter(caching, pool, evicts, items, workload(setup, 50 + i), tally, clock, () -> stopped);
+            CacheWriter writer = new CacheWriter(
+                    cache, pool, evictOnFailure, table, workload(setup, 50 + i), counters, nanoClock, () -> stopped);
             writers.add(writer);
-            repeat(
+            addWorker(
                     () -> {
-                        if (!rush) {
+                        if (!readBurst) {
                             writer.write();
                         }
                     },
                     DatabaseWorkload.TRANSACTIONS_PER_SECOND);
         }
-        warmUp(items, setup.database());
+        warmUp(table, setup.database());
     }
 
     private static DatabaseWorkload workload(CacheProgram.Setup setup, int thread) {
         return new DatabaseWorkload(setup.seed(), 100 * setup.pod() + thread);
     }
 
-    private void warmUp(Items items, String database) throws Exception {
-        Caching.Changed spare = new Caching.Changed(List.of(Items.SPARE), false);
+    private void warmUp(ItemTable table, String database) throws Exception {
+        CacheAdapter.ChangedRows spare = new CacheAdapter.ChangedRows(List.of(ItemTable.WARM_UP_ROW), false);
         try (Connection connection = DriverManager.getConnection(database)) {
             connection.setAutoCommit(false);
-            for (int i = 0; i < WARM_UP; i++) {
-                caching.get(Items.SPARE);
-                items.change(connection, spare.rows(), 0);
-                caching.beforeCommit(connection, spare);
+            for (int i = 0; i < WARM_UP_TRANSACTIONS; i++) {
+                cache.get(ItemTable.WARM_UP_ROW);
+                table.update(connection, spare.rows(), 0);
+                cache.beforeCommit(connection, spare);
                 connection.commit();
-                caching.afterCommit(spare);
+                cache.afterCommit(spare);
             }
         }
         for (CacheKind kind : CacheKind.values()) {
-            caching.getAll(kind.among(Items.ALL));
+            cache.getAll(kind.filterRows(ItemTable.ALL_ROWS));
         }
     }
 
-    private void repeat(Call call, int perSecond) {
-        double offset =
+    private void addWorker(Call call, int perSecond) {
+        double phaseOffset =
                 (threads.size() * DatabaseWorkload.PODS + pod) * 0.618 % 1; // uneven, so that some transactions overlap
-        Semaphore hurry = new Semaphore(0);
-        hurries.add(hurry);
-        String name = "drill-" + subject.prefix() + "-pod" + pod + "-" + threads.size();
+        Semaphore wakeUp = new Semaphore(0);
+        wakeUpSignals.add(wakeUp);
+        String name = "drill-" + definition.prefix() + "-pod" + pod + "-" + threads.size();
         threads.add(Daemons.create(name, () -> {
-            CallPace pace = new CallPace(clock, perSecond, offset);
+            CallPacer pacer = new CallPacer(nanoClock, perSecond, phaseOffset);
             try {
                 while (!stopped) {
-                    pace.await(hurry);
-                    call.make();
+                    pacer.await(wakeUp);
+                    call.run();
                 }
             } catch (InterruptedException e) {
                 // The drill is over.
@@ -205,9 +213,9 @@ final class CacheRun {
     }
 
     /** What went wrong, in a few words. */
-    static String reason(Exception failure) {
+    static String describeFailure(Exception failure) {
         if (failure instanceof BatchUpdateException && failure.getCause() instanceof SQLException cause) {
-            return reason(cause); // without the values of the statement
+            return describeFailure(cause); // without the values of the statement
         }
         String message =
                 String.valueOf(failure.getMessage()).lines().findFirst().orElse("");
@@ -216,24 +224,26 @@ final class CacheRun {
     }
 
     /**
-     * Prepares to find the lapses of a cache that may have some. Call this before any fault.
+     * Adds probes for the periods in which a failover may have lost invalidations, if the cache's guarantee allows those. Call this before
+     * any fault.
      *
      * @param tags a hash tag for each shard
      */
-    void probe(List<String> tags) throws Exception {
-        for (String tag : subject.promise() == Promise.SINCE_NOTIFIED ? tags : List.<String>of()) {
-            LapseProbe probe = new LapseProbe(caching.redis(), "{" + tag + "}" + subject.prefix() + pod, clock);
-            for (int i = 0; i < 2; i++) { // the first learns the history, and the second writes
-                new Waiter(clock).await(probe::beat, LONGEST_CALL, "a reply from Redis");
+    void addGapProbes(List<String> tags) throws Exception {
+        for (String tag : definition.promise() == Promise.SINCE_NOTIFIED ? tags : List.<String>of()) {
+            InvalidationGapProbe probe =
+                    new InvalidationGapProbe(cache.redis(), "{" + tag + "}" + definition.prefix() + pod, nanoClock);
+            for (int i = 0; i < 2; i++) { // the first learns the replication ID, and the second writes
+                new Waiter(nanoClock).await(probe::sendHeartbeat, CALL_TIMEOUT, "a reply from Redis");
             }
             probes.add(probe);
-            repeat(probe::beat, BEATS_PER_SECOND);
+            addWorker(probe::sendHeartbeat, HEARTBEATS_PER_SECOND);
         }
     }
 
-    /** Whether this pod reads the log for the cache. */
+    /** Whether this pod follows the database's replication log for the cache. */
     boolean isFollower() {
-        return caching instanceof FollowedCaching followed && followed.isFollower();
+        return cache instanceof LogFollowingAdapter followed && followed.isFollower();
     }
 
     void start() {
@@ -241,22 +251,22 @@ final class CacheRun {
     }
 
     /** Makes all threads call at once, so that they refill their pools and their pace does not decide when they recover. */
-    void hurry() {
-        hurries.forEach(hurry -> hurry.release(RecoveryChecker.TRANSACTIONS + 1));
+    void wakeWorkers() {
+        wakeUpSignals.forEach(wakeUp -> wakeUp.release(RecoveryChecker.REQUIRED_TRANSACTIONS + 1));
     }
 
-    /** Begins or ends a {@linkplain DatabaseWorkload#RUSH rush} of reads. */
-    void rush(boolean now) {
-        rush = now;
+    /** Starts or ends a read burst, in which this pod reads more often and does not write. */
+    void setReadBurst(boolean enabled) {
+        readBurst = enabled;
     }
 
     Status status() throws Exception {
         return new Status(
-                tally.calls().sum(),
-                tally.reads().sum(),
-                tally.failed().sum(),
-                caching.counts(),
-                writers.stream().map(CacheWriter::finished).toList());
+                counters.calls().sum(),
+                counters.reads().sum(),
+                counters.failed().sum(),
+                cache.counts(),
+                writers.stream().map(CacheWriter::completedCount).toList());
     }
 
     /** Lets the calls in flight finish, and starts no new ones. */
@@ -265,46 +275,50 @@ final class CacheRun {
     }
 
     /** Returns when nothing is left to do after the last commit, or the time for that is up. */
-    void settle() throws InterruptedException {
-        Waiter waiter = new Waiter(clock);
-        if (!waiter.holdsWithin(() -> threads.stream().noneMatch(Thread::isAlive), LONGEST_CALL)) {
-            problem = "A call had not ended " + Words.duration(LONGEST_CALL) + " after the drill";
+    void drain() throws InterruptedException {
+        Waiter waiter = new Waiter(nanoClock);
+        if (!waiter.tryAwait(() -> threads.stream().noneMatch(Thread::isAlive), CALL_TIMEOUT)) {
+            inconclusiveReason = "A call had not ended " + Formats.duration(CALL_TIMEOUT) + " after the drill";
             threads.forEach(Thread::interrupt);
         }
-        caching.settle();
-        for (LapseProbe probe : probes) {
-            boolean replied = waiter.holdsWithin(probe::beat, LONGEST_CALL);
-            lapses.addAll(probe.lapses());
+        cache.drain();
+        for (InvalidationGapProbe probe : probes) {
+            boolean replied = waiter.tryAwait(probe::sendHeartbeat, CALL_TIMEOUT);
+            invalidationGaps.addAll(probe.gaps());
             if (!replied) {
-                problem = "Pod " + pod + " got no reply from Redis at the end";
-                lapses.add(new Lapse(0, CacheHistory.NEVER)); // only a reply would tell what a failover has lost
+                inconclusiveReason = "Pod " + pod + " got no reply from Redis at the end";
+                invalidationGaps.add(new InvalidationGap(
+                        0, CacheHistory.NEVER)); // without a reply, it is unknown what a failover has lost
             }
         }
     }
 
-    /** Reads each row once more, and returns all records. Call this when all pods have settled. */
-    Log log() throws InterruptedException {
-        TimeUnit.NANOSECONDS.sleep((subject.isFollowed() ? FollowedCaching.BOUND : CacheKind.LEASE).toNanos());
-        List<Failure> failures = List.copyOf(tally.failures());
-        CacheReader last = new CacheReader(caching, pod, tally, clock);
-        for (int row : readers.isEmpty() ? List.<Integer>of() : Items.ALL) {
+    /** Reads each row once more, and returns all records. Call this when all pods have drained. */
+    PodHistory collectHistory() throws InterruptedException {
+        TimeUnit.NANOSECONDS.sleep(
+                (definition.isFollowed() ? LogFollowingAdapter.STALENESS_BOUND : CacheKind.NEAR_CACHE_LEASE).toNanos());
+        List<Failure> failures = List.copyOf(counters.failures());
+        CacheReader finalReader = new CacheReader(cache, pod, counters, nanoClock);
+        for (int row : readers.isEmpty() ? List.<Integer>of() : ItemTable.ALL_ROWS) {
             // A connection that has been idle since a fault may fail, but only once.
-            int tries = DatabaseWorkload.CONNECTIONS;
-            while (!last.read(List.of(row)) && tries > 0) {
-                tries--;
+            int retriesLeft = DatabaseWorkload.CONNECTIONS;
+            while (!finalReader.read(List.of(row)) && retriesLeft > 0) {
+                retriesLeft--;
             }
         }
-        if (problem == null && !readers.isEmpty() && last.reads().size() < Items.COUNT) {
-            problem = "Pod " + pod + " could not read all rows at the end";
+        if (inconclusiveReason == null
+                && !readers.isEmpty()
+                && finalReader.reads().size() < ItemTable.ROW_COUNT) {
+            inconclusiveReason = "Pod " + pod + " could not read all rows at the end";
         }
-        return new Log(
+        return new PodHistory(
                 readers.stream().flatMap(reader -> reader.reads().stream()).toList(),
-                last.reads(),
+                finalReader.reads(),
                 writers.stream().flatMap(writer -> writer.commits().stream()).toList(),
                 failures,
-                writers.stream().flatMap(writer -> writer.parts().stream()).toList(),
-                lapses,
-                writers.stream().map(CacheWriter::work).toList(),
-                problem == null ? caching.problem() : problem);
+                writers.stream().flatMap(writer -> writer.overheads().stream()).toList(),
+                invalidationGaps,
+                writers.stream().map(CacheWriter::timeline).toList(),
+                inconclusiveReason == null ? cache.inconclusiveReason() : inconclusiveReason);
     }
 }

@@ -2,9 +2,9 @@ package dev.lockstep.drill.internal.database;
 
 import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.drill.internal.database.CacheHistory.Commit;
+import dev.lockstep.drill.internal.database.CacheHistory.CommitOverhead;
 import dev.lockstep.drill.internal.database.CacheHistory.Failure;
-import dev.lockstep.drill.internal.database.CacheHistory.Part;
-import dev.lockstep.drill.internal.database.DatabaseWorkload.End;
+import dev.lockstep.drill.internal.database.DatabaseWorkload.Outcome;
 import dev.lockstep.drill.internal.database.DatabaseWorkload.Transaction;
 import dev.lockstep.drill.internal.database.RecoveryChecker.Span;
 import java.sql.Connection;
@@ -19,64 +19,64 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Changes rows behind a cache in transactions, some of which fail on purpose, and records the commits. One thread writes. Any thread
- * may ask for the records, which are true even while that one is stuck.
+ * A writer of the database drill: updates cached rows in transactions, some of which fail on purpose, and records the commits. One thread
+ * writes. Any thread may fetch the records, which are accurate even while the writer is stuck.
  */
 final class CacheWriter {
-    private static final long RETRY_MILLIS = 100;
+    private static final long RETRY_DELAY_MILLIS = 100;
 
-    private final Caching caching;
+    private final CacheAdapter cache;
     private final HikariDataSource pool;
     /**
-     * Whether this writer evicts a connection from the pool after a failure. Lockstep must do that itself. Without it, other writers
-     * would never leave a demoted primary, and any cache would look good beside them.
+     * Whether this writer evicts a connection from the pool after a failure. Lockstep must do that itself. The other writers would
+     * otherwise never leave a demoted database primary, and any cache would look good in comparison.
      */
-    private final boolean evicts;
+    private final boolean evictOnFailure;
 
     private final BooleanSupplier stopped;
-    private final Items items;
+    private final ItemTable table;
     private final DatabaseWorkload workload;
-    private final CacheRun.Tally tally;
-    private final LongSupplier clock;
-    /** By the number of their transaction. */
+    private final CacheRun.Counters counters;
+    private final LongSupplier nanoClock;
+    /** By transaction ID. */
     private final Map<Long, List<Commit>> commits = new ConcurrentHashMap<>();
 
-    private final List<Part> parts = new CopyOnWriteArrayList<>();
+    private final List<CommitOverhead> overheads = new CopyOnWriteArrayList<>();
     private final List<Span> transactions = new CopyOnWriteArrayList<>();
-    private final AtomicLong finished = new AtomicLong();
+    private final AtomicLong completedCount = new AtomicLong();
 
     CacheWriter(
-            Caching caching,
+            CacheAdapter cache,
             HikariDataSource pool,
-            boolean evicts,
-            Items items,
+            boolean evictOnFailure,
+            ItemTable table,
             DatabaseWorkload workload,
-            CacheRun.Tally tally,
-            LongSupplier clock,
+            CacheRun.Counters counters,
+            LongSupplier nanoClock,
             BooleanSupplier stopped) {
-        this.caching = caching;
+        this.cache = cache;
         this.pool = pool;
-        this.evicts = evicts;
+        this.evictOnFailure = evictOnFailure;
         this.stopped = stopped;
-        this.items = items;
+        this.table = table;
         this.workload = workload;
-        this.tally = tally;
-        this.clock = clock;
+        this.counters = counters;
+        this.nanoClock = nanoClock;
     }
 
     /** Runs the next transaction, and repeats it until it goes as planned. */
     void write() throws InterruptedException {
-        Transaction plan = workload.transaction();
-        long from = clock.getAsLong();
-        transactions.add(new Span(from, CacheHistory.NEVER));
+        Transaction plan = workload.nextTransaction();
+        long startNanos = nanoClock.getAsLong();
+        transactions.add(new Span(startNanos, CacheHistory.NEVER));
         while (!attempt(plan)) {
             if (stopped.getAsBoolean()) {
                 return;
             }
-            TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
+            TimeUnit.MILLISECONDS.sleep(RETRY_DELAY_MILLIS);
         }
-        transactions.set(transactions.size() - 1, new Span(from, clock.getAsLong()));
-        finished.incrementAndGet();
+        transactions.set(transactions.size() - 1, new Span(startNanos, nanoClock.getAsLong()));
+        completedCount.incrementAndGet();
     }
 
     /** Returns whether the transaction went as planned. */
@@ -85,57 +85,59 @@ final class CacheWriter {
             try {
                 connection.setAutoCommit(false);
                 if (transact(connection, plan)) {
-                    tally.calls().increment();
+                    counters.calls().increment();
                 }
                 return true;
             } catch (SQLException e) {
-                if (evicts) {
-                    abandon(connection);
+                if (evictOnFailure) {
+                    abortConnection(connection);
                 }
                 throw e;
             }
         } catch (Exception e) {
-            tally.fail(new Failure(clock.getAsLong(), CacheRun.reason(e), false));
+            counters.recordFailure(new Failure(nanoClock.getAsLong(), CacheRun.describeFailure(e), false));
             return false;
         }
     }
 
     /** Returns whether the transaction was committed. */
     private boolean transact(Connection connection, Transaction plan) throws Exception {
-        long writer = tally.transactions().addAndGet(DatabaseWorkload.PODS);
-        Map<Integer, RowVersion> made = items.change(connection, plan.changed().rows(), writer);
+        long transactionId = counters.lastTransactionId().addAndGet(DatabaseWorkload.PODS);
+        Map<Integer, RowVersion> newVersions =
+                table.update(connection, plan.changed().rows(), transactionId);
         TimeUnit.MILLISECONDS.sleep(plan.workMillis());
-        long from = clock.getAsLong();
-        caching.beforeCommit(connection, plan.changed());
-        long held = clock.getAsLong() - from;
-        TimeUnit.MILLISECONDS.sleep(plan.commitMillis());
-        if (plan.end() == End.LOST) {
-            abandon(connection);
+        long startNanos = nanoClock.getAsLong();
+        cache.beforeCommit(connection, plan.changed());
+        long beforeCommitNanos = nanoClock.getAsLong() - startNanos;
+        TimeUnit.MILLISECONDS.sleep(plan.commitDelayMillis());
+        if (plan.outcome() == Outcome.CONNECTION_LOST) {
+            abortConnection(connection);
             return false;
         }
-        long invoked = clock.getAsLong();
-        commits.put(writer, committed(made, invoked, CacheHistory.NEVER, CacheHistory.NEVER));
+        long invokedNanos = nanoClock.getAsLong();
+        commits.put(transactionId, commitRecords(newVersions, invokedNanos, CacheHistory.NEVER, CacheHistory.NEVER));
         connection.commit();
-        long ended = clock.getAsLong();
-        commits.put(writer, committed(made, invoked, ended, CacheHistory.NEVER));
-        if (plan.end() == End.DONE) {
+        long endedNanos = nanoClock.getAsLong();
+        commits.put(transactionId, commitRecords(newVersions, invokedNanos, endedNanos, CacheHistory.NEVER));
+        if (plan.outcome() == Outcome.COMPLETED) {
             connection.close();
-            caching.afterCommit(plan.changed());
-            long notified = clock.getAsLong();
-            commits.put(writer, committed(made, invoked, ended, notified));
-            parts.add(new Part(from, held + notified - ended));
+            cache.afterCommit(plan.changed());
+            long notifiedNanos = nanoClock.getAsLong();
+            commits.put(transactionId, commitRecords(newVersions, invokedNanos, endedNanos, notifiedNanos));
+            overheads.add(new CommitOverhead(startNanos, beforeCommitNanos + notifiedNanos - endedNanos));
         }
         return true;
     }
 
-    private static List<Commit> committed(Map<Integer, RowVersion> made, long invoked, long ended, long notified) {
-        return made.entrySet().stream()
-                .map(one -> new Commit(one.getKey(), one.getValue(), invoked, ended, notified))
+    private static List<Commit> commitRecords(
+            Map<Integer, RowVersion> newVersions, long invokedNanos, long endedNanos, long notifiedNanos) {
+        return newVersions.entrySet().stream()
+                .map(entry -> new Commit(entry.getKey(), entry.getValue(), invokedNanos, endedNanos, notifiedNanos))
                 .toList();
     }
 
     /** Drops the connection as if the process had died. The database notices and rolls back. */
-    private void abandon(Connection connection) {
+    private void abortConnection(Connection connection) {
         try (connection) {
             connection.abort(Runnable::run);
             pool.evictConnection(connection);
@@ -145,20 +147,20 @@ final class CacheWriter {
     }
 
     /** How many transactions have gone as planned. */
-    long finished() {
-        return finished.get();
+    long completedCount() {
+        return completedCount.get();
     }
 
-    RecoveryChecker.Work work() {
-        return new RecoveryChecker.Work(List.copyOf(transactions));
+    RecoveryChecker.WriterTimeline timeline() {
+        return new RecoveryChecker.WriterTimeline(List.copyOf(transactions));
     }
 
     List<Commit> commits() {
         return commits.values().stream().flatMap(List::stream).toList();
     }
 
-    /** How long the cache held up each transaction that was done. */
-    List<Part> parts() {
-        return List.copyOf(parts);
+    /** The latency that the cache added to each completed transaction. */
+    List<CommitOverhead> overheads() {
+        return List.copyOf(overheads);
     }
 }

@@ -8,21 +8,21 @@ import java.util.Properties;
 import java.util.concurrent.TimeUnit;
 import javax.sql.DataSource;
 
-/** The data sources of one application process. */
+/** Creates the JDBC data sources of an application process in a database drill. */
 final class DataSources {
-    private static final int TRIES = 200;
-    private static final long PAUSE_MILLIS = 100;
+    private static final int MAX_CONNECT_ATTEMPTS = 200;
+    private static final long RETRY_DELAY_MILLIS = 100;
 
     private DataSources() {}
 
     /** Opens a new connection each time. */
-    static DataSource none(String url) {
+    static DataSource unpooled(String url) {
         return new DriverDataSource(url, null, new Properties(), null, null);
     }
 
-    /** HikariCP with a limit, and otherwise with its defaults. */
-    static HikariDataSource limited(String url) {
-        DataSource source = none(url);
+    /** A HikariCP pool with a maximum size, and otherwise default settings. */
+    static HikariDataSource pooled(String url) {
+        DataSource source = unpooled(url);
         HikariDataSource pool = new HikariDataSource();
         pool.setMaximumPoolSize(DatabaseWorkload.CONNECTIONS);
         pool.setDataSource(Reflection.proxy(
@@ -35,11 +35,11 @@ final class DataSources {
 
     /** Retries at a steady pace. HikariCP would double its pauses up to 5 s, and luck would decide which pool is back first. */
     private static Connection connect(DataSource source) throws SQLException, InterruptedException {
-        for (int i = 1; i < TRIES; i++) {
+        for (int i = 1; i < MAX_CONNECT_ATTEMPTS; i++) {
             try {
                 return source.getConnection();
             } catch (SQLException e) {
-                TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
+                TimeUnit.MILLISECONDS.sleep(RETRY_DELAY_MILLIS);
             }
         }
         return source.getConnection();

@@ -14,7 +14,7 @@ import dev.lockstep.drill.internal.faults.FaultLoop;
 import dev.lockstep.drill.internal.faults.Schedule;
 import dev.lockstep.drill.internal.faults.SlotMover;
 import dev.lockstep.drill.internal.faults.Waiter;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.local.LocalServer;
 import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
@@ -34,174 +34,199 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
-/** One run of a database drill: its servers, its pods and its faults. */
+/**
+ * One run of a database drill: starts Redis, the database and the pods (child JVMs that use the caches), injects faults into all three, and
+ * checks each cache's history. Caches are identified by index; the index after the last stands for the baseline writers, which use no
+ * cache.
+ */
 public final class DatabaseExecution implements AutoCloseable {
 
-    private static final long SAMPLE_NANOS = 100_000_000;
+    private static final long SAMPLE_INTERVAL_NANOS = 100_000_000;
 
     /** How long the drill waits for the writers without a cache, before it gives up without a verdict. */
-    private static final Duration LONGEST_COMEBACK = Duration.ofMinutes(3);
+    private static final Duration WRITER_RECOVERY_TIMEOUT = Duration.ofMinutes(3);
 
     private final DatabaseDrillSettings settings;
-    private final List<CachedSubject> subjects;
+    private final List<CacheUnderTest> cachesUnderTest;
     private final DrillListener listener;
     private final DrilledServers servers;
     private final DrillDatabase database;
     private final Pods pods;
     private final Schedule schedule;
-    private final DatabaseStriker striker;
-    private final PodStriker podStriker;
-    /** By the number of the cache. */
-    private final int[] goneWriters;
+    private final DatabaseFaultInjector databaseInjector;
+    private final PodFaultInjector podInjector;
+    private final int[] stuckWritersByCache;
 
     /** Why the drill could not wait for the writers; null if it could. */
-    private @Nullable String problem;
+    private @Nullable String inconclusiveReason;
 
-    private long sampled;
+    private long lastSampleNanos;
 
     private DatabaseExecution(
             DatabaseDrillSettings settings,
-            List<CachedSubject> subjects,
+            List<CacheUnderTest> cachesUnderTest,
             DrillListener listener,
             DrilledServers servers,
             DrillDatabase database) {
         this.settings = settings;
-        this.subjects = subjects;
+        this.cachesUnderTest = cachesUnderTest;
         this.listener = listener;
         this.servers = servers;
         this.database = database;
-        pods = new Pods(subjects, settings.database().olderRelease() != null);
-        goneWriters = new int[subjects.size()];
+        pods = new Pods(cachesUnderTest, settings.database().olderRelease() != null);
+        stuckWritersByCache = new int[cachesUnderTest.size()];
         DatabasePlan plan = DatabasePlan.of(settings);
-        DatabaseFaultTable.Context context =
-                new DatabaseFaultTable.Context(servers.deployment(), database, pods, settings.seed(), servers::now);
-        schedule = plan.ofRedis();
-        striker = new DatabaseStriker(plan, context, listener);
-        podStriker = new PodStriker(plan, context, listener);
+        DatabaseFaultTable.Context context = new DatabaseFaultTable.Context(
+                servers.deployment(), database, pods, settings.seed(), servers::nowNanos);
+        schedule = plan.redisSchedule();
+        databaseInjector = new DatabaseFaultInjector(plan, context, listener);
+        podInjector = new PodFaultInjector(plan, context, listener);
     }
 
     /** Drills Lockstep's caches, and the controls if the settings have them. */
     public static DatabaseResult run(DatabaseDrillSettings settings, DrillListener listener)
             throws InterruptedException {
-        return run(settings, CachedSubject.of(settings.database()), listener);
+        return run(settings, CacheUnderTest.of(settings.database()), listener);
     }
 
-    static DatabaseResult run(DatabaseDrillSettings settings, List<CachedSubject> subjects, DrillListener listener)
+    static DatabaseResult run(
+            DatabaseDrillSettings settings, List<CacheUnderTest> cachesUnderTest, DrillListener listener)
             throws InterruptedException {
         listener.onPhase("starting servers");
         LoggerFactory.getILoggerFactory(); // SLF4J warns if two threads initialize it at once
-        CompletableFuture<DrillDatabase> starting =
-                CompletableFuture.supplyAsync(() -> DrillDatabase.start(settings.database(), subjects));
+        CompletableFuture<DrillDatabase> databaseStartup =
+                CompletableFuture.supplyAsync(() -> DrillDatabase.start(settings.database(), cachesUnderTest));
         try (DrilledServers servers =
                         DrilledServers.start(settings.topology(), settings.serverBin(), System::nanoTime, listener);
-                DatabaseExecution execution =
-                        new DatabaseExecution(settings, subjects, listener, servers, Waiter.join(starting))) {
-            return execution.play();
+                DatabaseExecution execution = new DatabaseExecution(
+                        settings, cachesUnderTest, listener, servers, Waiter.join(databaseStartup))) {
+            return execution.execute();
         } finally {
-            starting.thenAccept(DrillDatabase::close).exceptionally(e -> null).join();
+            databaseStartup
+                    .thenAccept(DrillDatabase::close)
+                    .exceptionally(e -> null)
+                    .join();
         }
     }
 
-    private DatabaseResult play() throws InterruptedException {
+    private DatabaseResult execute() throws InterruptedException {
         listener.onPhase("connecting caches");
-        String redis = servers.deployment().uri();
+        String redisUri = servers.deployment().uri();
         pods.connect(
-                database, redis, settings.seed(), settings.database().faults().contains(DatabaseFault.KILL_FOLLOWER));
-        String version = database.version();
+                database,
+                redisUri,
+                settings.seed(),
+                settings.database().faults().contains(DatabaseFault.KILL_FOLLOWER));
+        String databaseVersion = database.version();
         Set<Integer> keySlots = keySlots();
-        FaultLoop faults = servers.faults(schedule, keySlots, pods::answered);
-        long calm;
-        long end;
+        FaultLoop faultLoop = servers.newFaultLoop(schedule, keySlots, pods::successfulCalls);
+        long faultsEndNanos;
+        long endNanos;
         try (KeyDeleter deleter = new KeyDeleter(
-                redis,
-                subjects.stream().map(CachedSubject::prefix).toList(),
+                redisUri,
+                cachesUnderTest.stream().map(CacheUnderTest::prefix).toList(),
                 new DatabaseWorkload(settings.seed(), -1),
-                servers::now)) {
+                servers::nowNanos)) {
             listener.onPhase("running");
             servers.startClock();
-            pods.start(servers.origin(), tags(keySlots));
+            pods.start(servers.originNanos(), probeHashTags(keySlots));
             deleter.start();
-            strike(faults);
-            calm = servers.now();
-            runUntil(faults, () -> servers.now() >= calm + DatabaseWorkload.CALM.toNanos());
+            injectAllFaults(faultLoop);
+            faultsEndNanos = servers.nowNanos();
+            runUntil(
+                    faultLoop,
+                    () -> servers.nowNanos() >= faultsEndNanos + DatabaseWorkload.STEADY_STATE_DURATION.toNanos());
             deleter.stop();
-            end = servers.now();
+            endNanos = servers.nowNanos();
         }
-        servers.recover(faults);
+        servers.recover(faultLoop);
         listener.onPhase("waiting until all is quiet");
         pods.finish();
         listener.onPhase("judging");
-        return judge(faults, version, calm, end);
+        return judge(faultLoop, databaseVersion, faultsEndNanos, endNanos);
     }
 
-    /** Returns when all faults are over, and the writers are back or gone. */
-    private void strike(FaultLoop faults) throws InterruptedException {
-        runUntil(faults, () -> servers.now() >= schedule.length().toNanos() && podStriker.isDone() && striker.isIdle());
-        while (awaitWriters(faults) && striker.hasAlone()) {
-            runUntil(faults, striker::isRested);
-            striker.beginAlone();
-            runUntil(faults, striker::isIdle);
+    /** Returns when all faults are over, and the writers have recovered or count as stuck. */
+    private void injectAllFaults(FaultLoop faultLoop) throws InterruptedException {
+        runUntil(
+                faultLoop,
+                () -> servers.nowNanos() >= schedule.length().toNanos()
+                        && podInjector.isDone()
+                        && databaseInjector.isIdle());
+        while (awaitWriters(faultLoop) && databaseInjector.hasIsolatedFaultsLeft()) {
+            runUntil(faultLoop, databaseInjector::isCooldownOver);
+            databaseInjector.injectIsolatedFault();
+            runUntil(faultLoop, databaseInjector::isIdle);
         }
     }
 
     /**
-     * Returns whether all writers of Lockstep's caches have come back. The next fault waits for that, since it might free a writer
-     * that is stuck.
+     * Returns whether all writers of Lockstep's caches have recovered. The next fault waits for that, since it might free a writer that is
+     * stuck.
      */
-    private boolean awaitWriters(FaultLoop faults) throws InterruptedException {
-        if (faults.problem() != null || striker.problem() != null) {
+    private boolean awaitWriters(FaultLoop faultLoop) throws InterruptedException {
+        if (faultLoop.failureReason() != null || databaseInjector.failureReason() != null) {
             return false; // a fault that was not healed may hold up any writer
         }
-        int plain = subjects.size();
-        long from = servers.now();
-        for (Map.Entry<Integer, Comeback> one : comebacks().entrySet()) {
-            int cache = one.getKey();
-            Comeback comeback = one.getValue();
+        int baseline = cachesUnderTest.size();
+        long startNanos = servers.nowNanos();
+        for (Map.Entry<Integer, WriterRecovery> entry : startRecoveryTracking().entrySet()) {
+            int cache = entry.getKey();
+            WriterRecovery recovery = entry.getValue();
             runUntil(
-                    faults,
-                    () -> comeback.missing(pods.finished(cache)) == 0
-                            || comeback.isOver(pods.finished(plain))
-                            || servers.now() > from + LONGEST_COMEBACK.toNanos());
-            int missing = comeback.missing(pods.finished(cache));
-            if (comeback.isOver(pods.finished(plain))) {
-                goneWriters[cache] = missing;
-            } else if (missing > 0) {
-                problem = "Even the writers without a cache were not back after " + Words.duration(LONGEST_COMEBACK);
+                    faultLoop,
+                    () -> recovery.countUnrecovered(pods.completedTransactions(cache)) == 0
+                            || recovery.hasTimedOut(pods.completedTransactions(baseline))
+                            || servers.nowNanos() > startNanos + WRITER_RECOVERY_TIMEOUT.toNanos());
+            int unrecovered = recovery.countUnrecovered(pods.completedTransactions(cache));
+            if (recovery.hasTimedOut(pods.completedTransactions(baseline))) {
+                stuckWritersByCache[cache] = unrecovered;
+            } else if (unrecovered > 0) {
+                inconclusiveReason = "Even the writers without a cache were not back after "
+                        + Formats.duration(WRITER_RECOVERY_TIMEOUT);
             }
         }
-        if (striker.hasAlone()) {
-            runUntil(faults, () -> servers.now() > from + RecoveryLimit.NANOS); // or the next fault is not alone
+        if (databaseInjector.hasIsolatedFaultsLeft()) {
+            runUntil(
+                    faultLoop,
+                    () -> servers.nowNanos() > startNanos + RecoveryLimit.NANOS); // keeps the next fault isolated
         }
-        return problem == null && Arrays.stream(goneWriters).sum() == 0;
+        return inconclusiveReason == null && Arrays.stream(stuckWritersByCache).sum() == 0;
     }
 
-    private Map<Integer, Comeback> comebacks() {
-        Map<Integer, Comeback> all = new LinkedHashMap<>();
+    private Map<Integer, WriterRecovery> startRecoveryTracking() {
+        Map<Integer, WriterRecovery> recoveryByCache = new LinkedHashMap<>();
         pods.lockstepCaches()
-                .forEach(cache -> all.put(cache, new Comeback(pods.finished(cache), pods.finished(subjects.size()))));
-        return all;
+                .forEach(cache -> recoveryByCache.put(
+                        cache,
+                        new WriterRecovery(
+                                pods.completedTransactions(cache),
+                                pods.completedTransactions(cachesUnderTest.size()))));
+        return recoveryByCache;
     }
 
-    /** Goes on with the faults that are due, until the condition holds and those of Redis are over. */
-    private void runUntil(FaultLoop faults, BooleanSupplier condition) throws InterruptedException {
-        while (!faults.isDone() || !condition.getAsBoolean()) {
-            servers.strike(faults, Duration.ofNanos(servers.now() + SAMPLE_NANOS), () -> look(faults));
+    /** Keeps injecting the faults that are due, until the condition holds and the Redis faults are over. */
+    private void runUntil(FaultLoop faultLoop, BooleanSupplier condition) throws InterruptedException {
+        while (!faultLoop.isDone() || !condition.getAsBoolean()) {
+            servers.runFaults(
+                    faultLoop, Duration.ofNanos(servers.nowNanos() + SAMPLE_INTERVAL_NANOS), () -> tick(faultLoop));
         }
     }
 
-    private void look(FaultLoop faults) {
-        podStriker.tick();
-        striker.tick(faults.windows(servers.now()), faults.isDone());
-        long now = servers.now();
-        if (now - sampled >= SAMPLE_NANOS) {
-            sampled = now;
-            pods.sample(now);
+    private void tick(FaultLoop faultLoop) {
+        podInjector.tick();
+        databaseInjector.tick(faultLoop.windows(servers.nowNanos()), faultLoop.isDone());
+        long nowNanos = servers.nowNanos();
+        if (nowNanos - lastSampleNanos >= SAMPLE_INTERVAL_NANOS) {
+            lastSampleNanos = nowNanos;
+            pods.sample(nowNanos);
         }
-        long length = Math.max(now, schedule.length().toNanos()) + DatabaseWorkload.CALM.toNanos();
-        servers.reportProgress(length, pods::calls);
+        long lengthNanos =
+                Math.max(nowNanos, schedule.length().toNanos()) + DatabaseWorkload.STEADY_STATE_DURATION.toNanos();
+        servers.reportProgress(lengthNanos, pods::calls);
     }
 
-    /** Asks the servers for their keys, so that a cache's bookkeeping keys move too. */
+    /** Lists the keys on the servers, so that slot moves include a cache's bookkeeping keys. */
     private Set<Integer> keySlots() {
         Set<Integer> slots = new TreeSet<>();
         for (LocalServer primary : servers.deployment().primaries()) {
@@ -213,91 +238,100 @@ public final class DatabaseExecution implements AutoCloseable {
     }
 
     /** For each shard, a hash tag whose slot is too far from all keys to be moved with them. */
-    private List<String> tags(Set<Integer> keySlots) {
-        return IntStream.range(0, servers.observed().count())
+    private List<String> probeHashTags(Set<Integer> keySlots) {
+        return IntStream.range(0, servers.observed().shardCount())
                 .mapToObj(servers.placement()::ownedBy)
                 .map(owned -> Stream.iterate(0, i -> i + 1)
                         .map(i -> "probe" + i)
                         .filter(tag -> owned.get(SlotHash.getSlot(tag)))
                         .filter(tag -> keySlots.stream()
-                                .allMatch(slot -> Math.abs(slot - SlotHash.getSlot(tag)) > SlotMover.AROUND))
+                                .allMatch(slot -> Math.abs(slot - SlotHash.getSlot(tag)) > SlotMover.SLOT_RADIUS))
                         .findFirst()
                         .orElseThrow())
                 .toList();
     }
 
-    /**
-     * Gathers what the parts of the drill have recorded, and judges each cache.
-     *
-     * @param version of the database
-     * @param calm when the last fault was over
-     */
-    private DatabaseResult judge(FaultLoop faults, String version, long calm, long end) {
-        boolean hasOlder = settings.database().olderRelease() != null;
-        List<FaultWindow> windows = faults.windows(end);
-        List<PodFault> podFaults = Stream.concat(podStriker.faults().stream(), database.staleAddresses().stream())
+    /** Collects the records of the drill, and derives the verdict of each cache. */
+    private DatabaseResult judge(FaultLoop faultLoop, String databaseVersion, long faultsEndNanos, long endNanos) {
+        boolean hasOlderRelease = settings.database().olderRelease() != null;
+        List<FaultWindow> windows = faultLoop.windows(endNanos);
+        List<PodFault> podFaults = Stream.concat(podInjector.faults().stream(), database.staleAddresses().stream())
                 .sorted(Comparator.comparingLong(PodFault::fromNanos))
                 .toList();
-        List<DatabaseOutage> outages = outages(windows, podFaults, end);
-        String broken = servers.isWhole()
+        List<DatabaseOutage> outages = outages(windows, podFaults, endNanos);
+        String unhealthyReason = servers.isHealthy()
                 ? null
                 : "The servers were not whole when all was quiet, so that the caches could not be read";
         List<CacheResult> caches = new ArrayList<>();
-        for (int cache = 0; cache < subjects.size(); cache++) {
-            CachedSubject subject = subjects.get(cache);
-            String first = Stream.of(faults.problem(), broken, striker.problem(), problem, pods.problem(cache))
+        for (int cache = 0; cache < cachesUnderTest.size(); cache++) {
+            CacheUnderTest definition = cachesUnderTest.get(cache);
+            String firstReason = Stream.of(
+                            faultLoop.failureReason(),
+                            unhealthyReason,
+                            databaseInjector.failureReason(),
+                            inconclusiveReason,
+                            pods.inconclusiveReason(cache))
                     .filter(Objects::nonNull)
                     .findFirst()
                     .orElse(null);
             caches.add(CacheJudge.judge(
-                    subject,
-                    pods.history(cache, database.stored(cache)),
+                    definition,
+                    pods.history(cache, database.readRows(cache)),
                     new CacheJudge.Conditions(
                             windows,
-                            calm,
-                            end,
+                            faultsEndNanos,
+                            endNanos,
                             servers.failovers(),
-                            first,
+                            firstReason,
                             outages,
                             podFaults,
-                            hasOlder && !subject.isControl() ? Pods.OLDER : ReplicaExcuse.NO_POD,
-                            goneWriters[cache])));
+                            hasOlderRelease && !definition.isControl()
+                                    ? Pods.OLDER_RELEASE_POD
+                                    : ReplicaReadExemption.NO_POD,
+                            stuckWritersByCache[cache])));
         }
-        List<String> running = new ArrayList<>(servers.description());
-        running.add(1, version);
-        running.add("the database has a replica that follows two seconds behind");
-        if (hasOlder) {
-            running.add("the tables, and Lockstep's caches in pod " + Pods.OLDER + ", are of "
+        List<String> serverDescription = new ArrayList<>(servers.description());
+        serverDescription.add(1, databaseVersion);
+        serverDescription.add("the database has a replica that follows two seconds behind");
+        if (hasOlderRelease) {
+            serverDescription.add("the tables, and Lockstep's caches in pod " + Pods.OLDER_RELEASE_POD + ", are of "
                     + settings.database().olderRelease());
         }
         return new DatabaseResult(
                 settings,
-                end,
-                running,
+                endNanos,
+                serverDescription,
                 DatabaseWorkload.description(),
                 servers.failovers(),
                 windows,
-                servers.observed().lanes(end),
+                servers.observed().lanes(endNanos),
                 caches,
                 outages,
                 podFaults);
     }
 
-    private List<DatabaseOutage> outages(List<FaultWindow> ofRedis, List<PodFault> ofPods, long end) {
-        List<Span> others = Stream.concat(
-                        ofRedis.stream().map(fault -> new Span(fault.fromNanos(), fault.settledNanos())),
-                        ofPods.stream().map(fault -> new Span(fault.fromNanos(), fault.healedNanos())))
+    private List<DatabaseOutage> outages(List<FaultWindow> redisFaults, List<PodFault> podFaults, long endNanos) {
+        List<Span> otherFaults = Stream.concat(
+                        redisFaults.stream().map(fault -> new Span(fault.fromNanos(), fault.settledNanos())),
+                        podFaults.stream().map(fault -> new Span(fault.fromNanos(), fault.healedNanos())))
                 .toList();
-        Map<String, List<RecoveryChecker.Work>> work = new LinkedHashMap<>();
-        pods.lockstepCaches().forEach(cache -> work.put(subjects.get(cache).name(), pods.work(cache)));
-        return RecoveryChecker.check(striker.strikes(), others, pods.work(subjects.size()), work, end);
+        Map<String, List<RecoveryChecker.WriterTimeline>> timelinesByCache = new LinkedHashMap<>();
+        pods.lockstepCaches()
+                .forEach(
+                        cache -> timelinesByCache.put(cachesUnderTest.get(cache).name(), pods.writerTimelines(cache)));
+        return RecoveryChecker.check(
+                databaseInjector.injectedFaults(),
+                otherFaults,
+                pods.writerTimelines(cachesUnderTest.size()),
+                timelinesByCache,
+                endNanos);
     }
 
     @Override
     public void close() {
         try (pods;
-                striker) {
-            podStriker.close();
+                databaseInjector) {
+            podInjector.close();
         }
     }
 }

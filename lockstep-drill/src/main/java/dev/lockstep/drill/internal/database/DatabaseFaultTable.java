@@ -7,10 +7,13 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** One row for each {@link DatabaseFault}: its name in reports, its target, and how the drill begins and heals it. */
+/**
+ * Defines each {@link DatabaseFault}: its description in reports, its target, and how the drill injects and heals it. A <em>pod</em> is a
+ * child JVM that uses the caches.
+ */
 public final class DatabaseFaultTable {
 
-    /** What a fault strikes. */
+    /** What a fault is injected into. */
     enum Target {
         /** The database, and so all pods. */
         DATABASE,
@@ -20,67 +23,77 @@ public final class DatabaseFaultTable {
         NONE
     }
 
-    /** What the faults work with. */
-    record Context(LocalDeployment redis, DrillDatabase database, Pods pods, long seed, LongSupplier clock) {}
+    /** The servers and processes that the faults act on. */
+    record Context(LocalDeployment redis, DrillDatabase database, Pods pods, long seed, LongSupplier nanoClock) {}
 
-    /** Begins a fault, and returns what heals it. A fault of the database ignores the pod's number. */
+    /** Injects a fault, and returns the action that heals it. A database fault ignores the pod's number. */
     interface Action {
-        Runnable begin(Context context, int pod);
+        Runnable inject(Context context, int pod);
     }
 
-    record Row(String what, Target target, Action action) {}
+    record Row(String description, Target target, Action action) {}
 
     private DatabaseFaultTable() {}
 
     /** What happens, in a few words. */
-    public static String what(DatabaseFault fault) {
-        return of(fault).what();
+    public static String description(DatabaseFault fault) {
+        return of(fault).description();
     }
 
     static Row of(DatabaseFault fault) {
         return switch (fault) {
             case END_CONNECTIONS ->
-                ofDatabase(
+                databaseRow(
                         "database's connections ended",
-                        it -> it.database().pair().endConnections());
+                        context -> context.database().pair().endConnections());
             case RESTART ->
-                ofDatabase("database restarted", it -> it.database().pair().restart());
+                databaseRow(
+                        "database restarted",
+                        context -> context.database().pair().restart());
             case SWITCHOVER ->
-                ofDatabase("database switched over", it -> it.database().switchOver(it.seed(), it.clock()));
+                databaseRow(
+                        "database switched over",
+                        context -> context.database().switchOver(context.seed(), context.nanoClock()));
             case STALE_ADDRESS ->
-                new Row("led to the former primary of the database", Target.NONE, (it, pod) -> () -> {});
+                new Row("led to the former primary of the database", Target.NONE, (context, pod) -> () -> {});
             case STOP_POD ->
-                new Row("stopped", Target.POD, (it, pod) -> it.pods().get(pod).stop());
+                new Row(
+                        "stopped",
+                        Target.POD,
+                        (context, pod) -> context.pods().get(pod).freeze());
             case CUT_POD_REDIS ->
                 new Row(
                         "cut off from Redis",
                         Target.POD,
-                        (it, pod) -> new RedisCut(it.redis(), it.pods().get(pod))::heal);
+                        (context, pod) -> new PodRedisPartition(
+                                context.redis(), context.pods().get(pod))::heal);
             case CUT_POD_DATABASE ->
                 new Row(
                         "cut off from the database",
                         Target.POD,
-                        (it, pod) -> cut(List.of(it.database().route(pod))));
+                        (context, pod) -> cut(List.of(context.database().route(pod))));
             case WAITING_REPLICA ->
-                ofDatabase("database waited for a replica", it -> it.database().waitForReplica());
+                databaseRow(
+                        "database waited for a replica",
+                        context -> context.database().holdCommitsBriefly());
             case KILL_FOLLOWER ->
-                new Row("killed as a follower", Target.POD, (it, pod) -> {
-                    it.pods().killFollower();
+                new Row("killed as a follower", Target.POD, (context, pod) -> {
+                    context.pods().killFollower();
                     return () -> {};
                 });
             case CUT_FOLLOWERS ->
                 new Row(
                         "and all others cut off from the log",
                         Target.POD,
-                        (it, pod) -> cut(it.database().logRoutes()));
+                        (context, pod) -> cut(context.database().logRoutes()));
         };
     }
 
     /** @param fault returns when the database accepts the writes of every pod again, so nothing is left to heal */
-    private static Row ofDatabase(String what, Consumer<Context> fault) {
-        return new Row(what, Target.DATABASE, (context, pod) -> {
+    private static Row databaseRow(String description, Consumer<Context> fault) {
+        return new Row(description, Target.DATABASE, (context, pod) -> {
             fault.accept(context);
-            context.pods().hurry();
+            context.pods().wakeWorkers();
             return () -> {};
         });
     }

@@ -5,7 +5,11 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 
-/** Chooses a thread's next action on a cache and its database, from a seed alone. The size of the load is fixed. */
+/**
+ * Generates the reads, transactions and delays of one thread of a database drill deterministically from a seed. The size of the load is
+ * fixed. A <em>pod</em> is a child JVM that uses the caches. The <em>gate</em> is a row in the database that a writer closes when it cannot
+ * reach Redis, so that all pods bypass the cache.
+ */
 final class DatabaseWorkload {
     static final int PODS = 2;
     static final int READERS = 4;
@@ -13,129 +17,134 @@ final class DatabaseWorkload {
     static final int CONNECTIONS = 5;
     static final int READS_PER_SECOND = 25;
     /**
-     * While one pod is cut off from Redis, the other pod reads this many times as often, and does not write. If a writer fails to wait,
-     * the other pod gets old values only until it reads the gate again, and any write of its own would read the gate at once.
+     * While one pod is cut off from Redis, the other pod reads this many times as often, and does not write. If a writer wrongly commits
+     * right after closing the gate, the other pod gets stale values only until it reads the gate again, and any write of its own would read
+     * the gate at once.
      */
-    static final int RUSH = 4;
+    static final int READ_BURST_FACTOR = 4;
 
     static final int TRANSACTIONS_PER_SECOND = 1;
     static final int DELETIONS_PER_SECOND = 4;
 
     /** How long the caches are used after the last fault. Their speed is measured in this period, when the JVM is warm. */
-    static final Duration CALM = Duration.ofSeconds(4);
+    static final Duration STEADY_STATE_DURATION = Duration.ofSeconds(4);
 
-    /** One load in this many outlasts the second for which a process trusts the gate. */
-    private static final int SLOW_LOAD = 400;
+    /** One load in this many outlasts the second for which a process relies on its last read of the gate. */
+    private static final int LOADS_PER_SLOW_LOAD = 400;
 
-    private static final int HOT = 8;
-    private static final int TOGETHER = 10;
+    private static final int HOT_ROWS = 8;
+    private static final int BULK_READ_ROWS = 10;
     /** More keys than a cache locks one by one. */
-    private static final int MANY = 34;
+    private static final int LARGE_TRANSACTION_ROWS = 34;
 
     /** How a transaction ends. */
-    enum End {
+    enum Outcome {
         /** The writer commits and notifies the cache. */
-        DONE,
+        COMPLETED,
         /** Its connection is lost just before the commit. */
-        LOST,
+        CONNECTION_LOST,
         /** Its writer dies right after the commit. */
-        ORPHANED
+        WRITER_DIED
     }
 
     /**
      * One transaction.
      *
      * @param workMillis how long it takes after its changes
-     * @param commitMillis an extra delay between the preparations and the commit
+     * @param commitDelayMillis an extra delay between the preparations and the commit
      */
-    record Transaction(Caching.Changed changed, long workMillis, long commitMillis, End end) {}
+    record Transaction(CacheAdapter.ChangedRows changed, long workMillis, long commitDelayMillis, Outcome outcome) {}
 
     private final SplittableRandom random;
-    private int loads;
+    private int loadCount;
 
-    /** @param number of the thread, another one for each */
-    DatabaseWorkload(long seed, int number) {
-        this.random = new SplittableRandom(seed * 1_009 + number);
+    /** @param threadNumber unique for each thread */
+    DatabaseWorkload(long seed, int threadNumber) {
+        this.random = new SplittableRandom(seed * 1_009 + threadNumber);
     }
 
     /** What the drill does, in words for its report. */
     static List<String> description() {
         return List.of(
-                Items.COUNT + " rows for each cache; every second read or write is of one of " + HOT,
+                ItemTable.ROW_COUNT + " rows for each cache; every second read or write is of one of " + HOT_ROWS,
                 PODS + " pods, which are JVMs; in each, every cache has a client of its own, " + READERS
                         + " readers and " + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
                 "the same writers run without a cache, too; a writer repeats a transaction that fails",
-                READS_PER_SECOND + " reads per second and reader; 1 in 20 gets up to " + TOGETHER + " rows at once",
-                RUSH + " times as many reads and no writes in a pod around a cut of the other from Redis",
+                READS_PER_SECOND + " reads per second and reader; 1 in 20 gets up to " + BULK_READ_ROWS
+                        + " rows at once",
+                READ_BURST_FACTOR + " times as many reads and no writes in a pod around a cut of the other from Redis",
                 TRANSACTIONS_PER_SECOND
                         + " transaction per second and writer, which takes up to 8 ms, 1 in 20 up to 150 ms;"
-                        + " 1 in 5 changes several rows, 1 in 50 changes " + MANY + ", 1 in 50 clears the whole cache",
+                        + " 1 in 5 changes several rows, 1 in 50 changes " + LARGE_TRANSACTION_ROWS
+                        + ", 1 in 50 clears the whole cache",
                 "1 in 5 commits comes up to 8 ms late; 1 in 25 writers loses the connection before the commit, and 1 in 25"
                         + " dies right after it",
-                "1 in 20 loads takes up to 30 ms longer, 1 in " + SLOW_LOAD + " from 1.1 to 2 s",
+                "1 in 20 loads takes up to 30 ms longer, 1 in " + LOADS_PER_SLOW_LOAD + " from 1.1 to 2 s",
                 DELETIONS_PER_SECOND + " keys per second are deleted by somebody else",
-                "all go on for " + CALM.toSeconds()
+                "all go on for " + STEADY_STATE_DURATION.toSeconds()
                         + " s after the last fault; figures \"outside of faults\" are of that time");
     }
 
-    int row() {
-        return random.nextBoolean() ? random.nextInt(HOT) : random.nextInt(Items.COUNT);
+    int nextRow() {
+        return random.nextBoolean() ? random.nextInt(HOT_ROWS) : random.nextInt(ItemTable.ROW_COUNT);
     }
 
     /** The rows to read at once: usually one. They are all of one {@link CacheKind}. */
     List<Integer> rowsToRead() {
         if (random.nextInt(20) != 0) {
-            return List.of(row());
+            return List.of(nextRow());
         }
-        List<Integer> rows = rows(TOGETHER);
-        return CacheKind.of(rows.get(random.nextInt(TOGETHER))).among(rows);
+        List<Integer> rows = nextRows(BULK_READ_ROWS);
+        return CacheKind.of(rows.get(random.nextInt(BULK_READ_ROWS))).filterRows(rows);
     }
 
     /** The rows are sorted, so that transactions cannot deadlock. */
-    private List<Integer> rows(int count) {
+    private List<Integer> nextRows(int count) {
         TreeSet<Integer> rows = new TreeSet<>();
         while (rows.size() < count) {
-            rows.add(row());
+            rows.add(nextRow());
         }
         return List.copyOf(rows);
     }
 
-    Transaction transaction() {
-        int size = random.nextInt(50);
-        List<Integer> rows = rows(size == 0 ? MANY : size <= 10 ? 2 + random.nextInt(2) : 1);
-        boolean all = random.nextInt(50) == 0;
-        long work = random.nextInt(20) == 0 ? 50 + random.nextInt(100) : random.nextInt(9);
-        long commit = random.nextInt(5) == 0 ? random.nextInt(9) : 0;
-        int fate = random.nextInt(25);
-        End end = fate == 0 ? End.LOST : fate == 1 ? End.ORPHANED : End.DONE;
-        return new Transaction(new Caching.Changed(rows, all), work, commit, end);
+    Transaction nextTransaction() {
+        int sizeRoll = random.nextInt(50);
+        List<Integer> rows =
+                nextRows(sizeRoll == 0 ? LARGE_TRANSACTION_ROWS : sizeRoll <= 10 ? 2 + random.nextInt(2) : 1);
+        boolean clearAll = random.nextInt(50) == 0;
+        long workMillis = random.nextInt(20) == 0 ? 50 + random.nextInt(100) : random.nextInt(9);
+        long commitDelayMillis = random.nextInt(5) == 0 ? random.nextInt(9) : 0;
+        int outcomeRoll = random.nextInt(25);
+        Outcome outcome =
+                outcomeRoll == 0 ? Outcome.CONNECTION_LOST : outcomeRoll == 1 ? Outcome.WRITER_DIED : Outcome.COMPLETED;
+        return new Transaction(new CacheAdapter.ChangedRows(rows, clearAll), workMillis, commitDelayMillis, outcome);
     }
 
     /** The extra delay of a load after it has read its row. Several threads may call this. */
-    synchronized long loadMillis() {
-        loads++;
-        if (loads % SLOW_LOAD == SLOW_LOAD / 2) {
+    synchronized long nextLoadDelayMillis() {
+        loadCount++;
+        if (loadCount % LOADS_PER_SLOW_LOAD == LOADS_PER_SLOW_LOAD / 2) {
             return 1_100L + random.nextInt(900);
         }
         return random.nextInt(20) == 0 ? 1 + random.nextInt(30) : 0;
     }
 
     /** The delay between the start of a Redis fault and the start of a database fault. */
-    long faultMillis() {
+    long nextFaultDelayMillis() {
         return random.nextInt(2_000);
     }
 
     /** How long a fault of a pod lasts. */
-    Duration podFault() {
+    Duration nextPodFaultDuration() {
         return Duration.ofMillis(2_000L + random.nextInt(2_000));
     }
 
     /** The time between two faults of pods. */
-    Duration podPause() {
+    Duration nextPodFaultGap() {
         return Duration.ofMillis(2_500L + random.nextInt(3_000));
     }
 
-    int cache(int caches) {
-        return random.nextInt(caches);
+    int nextCacheIndex(int cacheCount) {
+        return random.nextInt(cacheCount);
     }
 }

@@ -27,34 +27,41 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The database servers of a drill, with the tables of Lockstep and the rows of all caches. */
+/**
+ * The database primary and replica of a drill, with Lockstep's tables and the rows of all caches. Each pod (a child JVM that uses the
+ * caches) connects through its own route: a proxy address that a fault can cut, or leave pointing at a former primary.
+ */
 final class DrillDatabase implements AutoCloseable {
-    private static final Set<Path> DRIVERS = new HashSet<>();
+    private static final Set<Path> REGISTERED_DRIVER_JARS = new HashSet<>();
 
-    /** Longer than the replica lags, and than a process trusts the gate. */
-    private static final Duration STALE = Duration.ofSeconds(3);
+    /** Longer than the replica's lag, and than a process relies on the cache state that it last read from the database. */
+    private static final Duration STALE_ADDRESS_DURATION = Duration.ofSeconds(3);
 
-    /** Shorter than the bound of a followed cache, whose values would otherwise expire, and hide a deletion that came too early. */
-    private static final Duration WAITING = Duration.ofSeconds(1);
+    /**
+     * Shorter than the staleness bound of a log-following cache, whose values would otherwise expire, and hide an invalidation that came
+     * too early.
+     */
+    private static final Duration COMMIT_HOLD_DURATION = Duration.ofSeconds(1);
 
     private final DatabaseSetup setup;
-    private final @Nullable OlderRelease older;
+    private final @Nullable OlderRelease olderRelease;
     private final DatabasePair pair;
-    /** The last ones are the writers without a cache. */
-    private final List<CachedSubject> subjects;
+    /** The last entry stands for the baseline writers, which use no cache. */
+    private final List<CacheUnderTest> cachesUnderTest;
 
     private final List<DatabaseRoute> routes = new ArrayList<>();
-    /** Followers have their own, so that they can be cut off alone. */
+    /** The replication log is read through separate routes, so that it can be cut off alone. */
     private final List<DatabaseRoute> logRoutes = new ArrayList<>();
 
     private final List<PodFault> staleAddresses = new CopyOnWriteArrayList<>();
 
-    private DrillDatabase(DatabaseSetup setup, List<CachedSubject> caches) {
+    private DrillDatabase(DatabaseSetup setup, List<CacheUnderTest> caches) {
         this.setup = setup;
-        subjects = Stream.concat(caches.stream(), Stream.of(CachedSubject.NONE)).toList();
-        older = setup.olderRelease() == null ? null : new OlderRelease(setup.olderRelease());
+        cachesUnderTest =
+                Stream.concat(caches.stream(), Stream.of(CacheUnderTest.NONE)).toList();
+        olderRelease = setup.olderRelease() == null ? null : new OlderRelease(setup.olderRelease());
         if (setup.driver() != null) {
-            register(setup.driver());
+            registerDriver(setup.driver());
         }
         if (setup.databaseBin() != null) {
             pair = DatabasePair.of(setup.databaseBin());
@@ -66,11 +73,11 @@ final class DrillDatabase implements AutoCloseable {
     }
 
     /** Starts the servers on free ports. */
-    static DrillDatabase start(DatabaseSetup setup, List<CachedSubject> caches) {
+    static DrillDatabase start(DatabaseSetup setup, List<CacheUnderTest> caches) {
         DrillDatabase database = new DrillDatabase(setup, caches);
         try {
             database.createTables();
-            for (int pod = 0; pod < Pods.FOLLOWER; pod++) {
+            for (int pod = 0; pod < Pods.FOLLOWER_POD; pod++) {
                 database.routes.add(database.pair.route());
                 database.logRoutes.add(database.pair.route());
             }
@@ -82,11 +89,11 @@ final class DrillDatabase implements AutoCloseable {
     }
 
     /** Registers the jar's drivers behind proxies, because DriverManager offers only drivers whose class the caller can load. */
-    static synchronized void register(Path jar) {
-        if (DRIVERS.contains(jar)) {
+    static synchronized void registerDriver(Path jar) {
+        if (REGISTERED_DRIVER_JARS.contains(jar)) {
             return;
         }
-        ClassLoader loader = new URLClassLoader(Reflection.jar(jar), DrillDatabase.class.getClassLoader());
+        ClassLoader loader = new URLClassLoader(Reflection.jarUrls(jar), DrillDatabase.class.getClassLoader());
         try {
             for (Driver driver : ServiceLoader.load(Driver.class, loader)) {
                 if (loader.equals(driver.getClass().getClassLoader())) {
@@ -97,22 +104,24 @@ final class DrillDatabase implements AutoCloseable {
         } catch (SQLException e) {
             throw new IllegalStateException("Cannot register the driver in " + jar + ": " + e.getMessage(), e);
         }
-        DRIVERS.add(jar);
+        REGISTERED_DRIVER_JARS.add(jar);
     }
 
     private void createTables() {
         try {
-            Class<?> release = older == null ? CachedDatabase.class : older.classFor(CachedDatabase.class);
-            String script = Reflection.call(release, "migration", DataSources.none(pair.url()))
+            Class<?> release =
+                    olderRelease == null ? CachedDatabase.class : olderRelease.classFor(CachedDatabase.class);
+            String script = Reflection.call(release, "migration", DataSources.unpooled(pair.url()))
                     .toString()
                     .replaceAll("(?m)^--.*$", "");
             List<String> statements = new ArrayList<>(List.of(script.split(";", -1)));
             statements.removeIf(String::isBlank);
-            for (int cache = 0; cache < subjects.size(); cache++) {
-                statements.addAll(List.of(items(cache).creation(), items(cache).insertion()));
+            for (int cache = 0; cache < cachesUnderTest.size(); cache++) {
+                statements.addAll(
+                        List.of(table(cache).createTableSql(), table(cache).insertRowsSql()));
             }
             if (setup.follow() && !pair.primary().isMysql()) {
-                statements.add("create publication lockstep for table " + Items.FOLLOWED_TABLE);
+                statements.add("create publication lockstep for table " + ItemTable.FOLLOWED_TABLE);
             }
             pair.run(statements.toArray(String[]::new));
         } catch (Exception e) {
@@ -120,29 +129,29 @@ final class DrillDatabase implements AutoCloseable {
         }
     }
 
-    private Items items(int cache) {
-        return subjects.get(cache).items(cache, pair.primary().isMysql());
+    private ItemTable table(int cache) {
+        return cachesUnderTest.get(cache).table(cache, pair.primary().isMysql());
     }
 
-    List<Path> jarsOfPods() {
-        return setup.follow() && setup.driver() != null ? BinlogJars.beside(setup.driver()) : List.of();
+    List<Path> extraPodJars() {
+        return setup.follow() && setup.driver() != null ? BinlogJars.findNextTo(setup.driver()) : List.of();
     }
 
     /** What the pod with this number is started with. */
-    CacheProgram.Setup setupOf(int pod, long seed, String redis) {
+    CacheProgram.Setup podSetup(int pod, long seed, String redisUri) {
         return new CacheProgram.Setup(
                 pod,
                 seed,
-                subjects,
-                redis,
+                cachesUnderTest,
+                redisUri,
                 route(pod).url(),
                 logRoutes.get(pod - 1).url(),
                 pair.primary().isMysql(),
-                text(setup.driver()),
-                pod == Pods.OLDER ? text(setup.olderRelease()) : null);
+                pathOrNull(setup.driver()),
+                pod == Pods.OLDER_RELEASE_POD ? pathOrNull(setup.olderRelease()) : null);
     }
 
-    private static @Nullable String text(@Nullable Path file) {
+    private static @Nullable String pathOrNull(@Nullable Path file) {
         return file == null ? null : file.toString();
     }
 
@@ -156,11 +165,11 @@ final class DrillDatabase implements AutoCloseable {
         return logRoutes;
     }
 
-    /** Returns when commits wait no longer. */
-    void waitForReplica() {
+    /** Makes commits wait for a synchronous replica for a while, and returns when they are released. */
+    void holdCommitsBriefly() {
         pair.primary().holdCommits(true);
         try {
-            TimeUnit.NANOSECONDS.sleep(WAITING.toNanos());
+            TimeUnit.NANOSECONDS.sleep(COMMIT_HOLD_DURATION.toNanos());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
@@ -169,14 +178,14 @@ final class DrillDatabase implements AutoCloseable {
     }
 
     /** A direct connection to the primary, which has the true values. */
-    private Connection primary() throws SQLException {
+    private Connection connectToPrimary() throws SQLException {
         return DriverManager.getConnection(pair.primary().url(DatabasePair.DATABASE));
     }
 
     /** The rows of a cache as the primary has them; none if it does not answer. */
-    Map<Integer, RowVersion> stored(int cache) {
-        try (Connection connection = primary()) {
-            return items(cache).all(connection);
+    Map<Integer, RowVersion> readRows(int cache) {
+        try (Connection connection = connectToPrimary()) {
+            return table(cache).loadAll(connection);
         } catch (SQLException e) {
             return Map.of(); // the judge counts the missing rows as unread
         }
@@ -187,33 +196,33 @@ final class DrillDatabase implements AutoCloseable {
     }
 
     /** Returns when the database accepts the writes of every pod again. */
-    void switchOver(long seed, LongSupplier clock) {
+    void switchOver(long seed, LongSupplier nanoClock) {
         if (setup.faults().contains(DatabaseFault.STALE_ADDRESS) && setup.pgpoolBin() == null) {
-            switchOverWithout(stalePod(seed), clock);
+            switchOverWithStaleRoute(chooseStalePod(seed), nanoClock);
         } else {
             pair.switchOver();
         }
     }
 
     /** The pods take turns. The drill spares a release that cannot recognize a replica, since it would cache old values for both pods. */
-    private int stalePod(long seed) {
-        return older != null && !older.knowsReplicas()
-                ? Pods.OLDER + 1
+    private int chooseStalePod(long seed) {
+        return olderRelease != null && !olderRelease.detectsReplicaLoads()
+                ? Pods.OLDER_RELEASE_POD + 1
                 : 1 + Math.floorMod(seed + staleAddresses.size(), DatabaseWorkload.PODS);
     }
 
-    private void switchOverWithout(int pod, LongSupplier clock) {
-        long from = clock.getAsLong();
+    private void switchOverWithStaleRoute(int pod, LongSupplier nanoClock) {
+        long startNanos = nanoClock.getAsLong();
         List<DatabaseRoute> stale = List.of(route(pod), logRoutes.get(pod - 1));
         stale.forEach(DatabaseRoute::stay);
         try {
             pair.switchOver();
-            TimeUnit.NANOSECONDS.sleep(STALE.toNanos());
+            TimeUnit.NANOSECONDS.sleep(STALE_ADDRESS_DURATION.toNanos());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
             stale.forEach(DatabaseRoute::follow);
-            staleAddresses.add(new PodFault(DatabaseFault.STALE_ADDRESS, pod, from, clock.getAsLong()));
+            staleAddresses.add(new PodFault(DatabaseFault.STALE_ADDRESS, pod, startNanos, nanoClock.getAsLong()));
         }
     }
 
@@ -224,7 +233,7 @@ final class DrillDatabase implements AutoCloseable {
 
     /** The product and its version, such as {@code PostgreSQL 14.22}. */
     String version() {
-        try (Connection connection = primary()) {
+        try (Connection connection = connectToPrimary()) {
             return connection.getMetaData().getDatabaseProductName() + " "
                     + connection.getMetaData().getDatabaseProductVersion().replaceFirst("[ -].*", "")
                     + (setup.pgpoolBin() == null ? "" : " behind Pgpool-II");
@@ -235,7 +244,7 @@ final class DrillDatabase implements AutoCloseable {
 
     @Override
     public void close() {
-        try (older) {
+        try (olderRelease) {
             pair.close();
         } catch (IOException e) {
             throw new UncheckedIOException(e);

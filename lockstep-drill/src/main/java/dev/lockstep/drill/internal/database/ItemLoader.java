@@ -1,6 +1,6 @@
 package dev.lockstep.drill.internal.database;
 
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.readthrough.Loader;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -11,21 +11,22 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Loads rows, some of them slowly, and remembers for each thread what a replica has answered.
+ * The cache loader of a database drill. It delays some loads, and records for each thread the values that came from a database replica.
  *
- * <p>Each value names its load. That explains an old read, and tells a caller's own load from one that the cache kept or passed on.
+ * <p>Each value includes a description of its load. That explains a stale read, and distinguishes a caller's own load from one that the
+ * cache stored or shared.
  */
 final class ItemLoader implements Loader<Integer, String> {
     private static final ThreadLocal<Map<Integer, String>> FROM_REPLICA = ThreadLocal.withInitial(HashMap::new);
 
-    private final Items items;
+    private final ItemTable table;
     private final DatabaseWorkload workload;
-    private final LongSupplier clock;
+    private final LongSupplier nanoClock;
 
-    ItemLoader(Items items, DatabaseWorkload workload, LongSupplier clock) {
-        this.items = items;
+    ItemLoader(ItemTable table, DatabaseWorkload workload, LongSupplier nanoClock) {
+        this.table = table;
         this.workload = workload;
-        this.clock = clock;
+        this.nanoClock = nanoClock;
     }
 
     /** Who loaded a value, when, and from which kind of server; empty if the value does not say. */
@@ -35,21 +36,22 @@ final class ItemLoader implements Loader<Integer, String> {
     }
 
     /** Call this before a read. After the read, the map has the values that replicas returned to this thread. */
-    static Map<Integer, String> watch() {
-        Map<Integer, String> answers = FROM_REPLICA.get();
-        answers.clear();
-        return answers;
+    static Map<Integer, String> trackReplicaLoads() {
+        Map<Integer, String> valuesByRow = FROM_REPLICA.get();
+        valuesByRow.clear();
+        return valuesByRow;
     }
 
     @Override
     public String load(Connection database, Integer row) throws SQLException, InterruptedException {
-        long began = clock.getAsLong();
-        Items.Answer answer = items.load(database, row);
-        TimeUnit.MILLISECONDS.sleep(workload.loadMillis());
-        String value = answer.version().text() + " " + Thread.currentThread().getName() + " loaded it from "
-                + (answer.fromReplica() ? "a replica" : "the primary") + " between " + Words.at(began) + " and "
-                + Words.at(clock.getAsLong());
-        if (answer.fromReplica()) {
+        long startNanos = nanoClock.getAsLong();
+        ItemTable.LoadedRow loaded = table.load(database, row);
+        TimeUnit.MILLISECONDS.sleep(workload.nextLoadDelayMillis());
+        String value = loaded.version().text() + " " + Thread.currentThread().getName() + " loaded it from "
+                + (loaded.fromReplica() ? "a replica" : "the primary") + " between " + Formats.timestamp(startNanos)
+                + " and "
+                + Formats.timestamp(nanoClock.getAsLong());
+        if (loaded.fromReplica()) {
             FROM_REPLICA.get().put(row, value);
         }
         return value;

@@ -15,14 +15,14 @@ final class KeyDeleter implements AutoCloseable {
     private volatile boolean stopped;
 
     /** @param prefixes the key prefix of each cache */
-    KeyDeleter(String redis, List<String> prefixes, DatabaseWorkload workload, LongSupplier clock) {
-        connections = LettuceConnections.open(redis, UsualCaching.TIMEOUT, ClientResources.create());
+    KeyDeleter(String redisUri, List<String> prefixes, DatabaseWorkload workload, LongSupplier nanoClock) {
+        connections = LettuceConnections.open(redisUri, CacheAsideAdapter.TIMEOUT, ClientResources.create());
         thread = Daemons.create("drill-meddler", () -> {
             int perSecond = DatabaseWorkload.DELETIONS_PER_SECOND * prefixes.size();
-            CallPace pace = new CallPace(clock, perSecond, 0);
+            CallPacer pacer = new CallPacer(nanoClock, perSecond, 0);
             while (!stopped) {
-                pace.await();
-                delete(CacheKind.key(prefixes.get(workload.cache(prefixes.size())), workload.row()));
+                pacer.await();
+                delete(CacheKind.key(prefixes.get(workload.nextCacheIndex(prefixes.size())), workload.nextRow()));
             }
         });
     }
@@ -48,6 +48,6 @@ final class KeyDeleter implements AutoCloseable {
     @Override
     public void close() {
         stopped = true;
-        connections.end().run();
+        connections.closeAction().run();
     }
 }

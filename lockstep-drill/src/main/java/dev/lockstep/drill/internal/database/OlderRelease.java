@@ -5,11 +5,11 @@ import java.net.URLClassLoader;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** Lockstep's classes and SQL files from the jar of an older release. Libraries such as Lettuce are those of this JVM. */
+/** A class loader for Lockstep's classes and SQL files from the jar of an older release. Libraries such as Lettuce come from this JVM. */
 final class OlderRelease extends URLClassLoader {
 
     OlderRelease(Path jar) {
-        super(Reflection.jar(jar), OlderRelease.class.getClassLoader());
+        super(Reflection.jarUrls(jar), OlderRelease.class.getClassLoader());
         if (findResource("dev/lockstep/readthrough/CachedDatabase.class") == null) {
             throw new IllegalArgumentException(
                     jar + " has no caches beside a database; expected the lockstep.jar of a release that has them");
@@ -31,8 +31,9 @@ final class OlderRelease extends URLClassLoader {
     }
 
     /** Whether this release checks which server has answered a load. The first release does not, and caches a replica's answers. */
-    boolean knowsReplicas() {
-        return findResource("dev/lockstep/readthrough/DatabasePrimary.class") != null;
+    boolean detectsReplicaLoads() {
+        return findResource("dev/lockstep/readthrough/DatabasePrimary.class") != null
+                || findResource("dev/lockstep/readthrough/internal/primary/PrimaryVerifier.class") != null;
     }
 
     /** The older release's class of the same name. */

@@ -1,9 +1,9 @@
 package dev.lockstep.drill.internal.database;
 
-import dev.lockstep.drill.internal.database.CacheHistory.AtRest;
+import dev.lockstep.drill.internal.database.CacheHistory.FinalRowState;
 import dev.lockstep.drill.internal.database.CacheHistory.Read;
 import dev.lockstep.drill.internal.database.CacheHistory.Sample;
-import dev.lockstep.drill.internal.database.CacheRun.Log;
+import dev.lockstep.drill.internal.database.CacheRun.PodHistory;
 import dev.lockstep.drill.internal.database.CacheRun.Status;
 import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.Pod;
@@ -21,62 +21,65 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The pods of a database drill together. Each runs every cache; this class adds up their parts. Caches go by their number, and the last
- * number is that of the writers without a cache. Not thread-safe, except for {@link #hurry}.
+ * Controls the pods (child JVMs) of a database drill, and aggregates their results. Each pod runs every cache. Caches are identified by
+ * index; the last index stands for the baseline writers, which use no cache. Not thread-safe, except for {@link #wakeWorkers}.
  */
 final class Pods implements AutoCloseable {
     /** The pod that runs the older release, if there is one. It starts first, as in a rolling upgrade. */
-    static final int OLDER = 1;
+    static final int OLDER_RELEASE_POD = 1;
 
-    /** The pod that only follows the log, since the records of one that reads or writes must outlive the drill. */
-    static final int FOLLOWER = DatabaseWorkload.PODS + 1;
+    /**
+     * An extra pod that only follows the database's replication log, and so can be killed. The records of a pod that reads or writes are
+     * needed at the end.
+     */
+    static final int FOLLOWER_POD = DatabaseWorkload.PODS + 1;
 
     /** The threads of a pod mostly wait. */
-    private static final String[] SMALL_JVM = {"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xms32m"};
+    private static final String[] SMALL_JVM_OPTIONS = {"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xms32m"};
 
     /** A pod with fewer hits proves nothing, even if the other has many. */
-    private static final int FEWEST_HITS = 200;
+    private static final int MIN_HITS_PER_POD = 200;
 
-    private final List<CachedSubject> subjects;
-    private final boolean hasOlder;
+    private final List<CacheUnderTest> caches;
+    private final boolean hasOlderRelease;
     private final List<Pod<CacheProgram, Status>> pods = new ArrayList<>();
     private final List<List<Sample>> samples = new ArrayList<>();
     private @Nullable Pod<CacheProgram, Status> follower;
     /** By pod, and then by cache. */
-    private List<List<Log>> logs = List.of();
+    private List<List<PodHistory>> histories = List.of();
 
-    Pods(List<CachedSubject> subjects, boolean hasOlder) {
-        this.subjects = subjects;
-        this.hasOlder = hasOlder;
-        subjects.forEach(subject -> samples.add(new ArrayList<>()));
+    Pods(List<CacheUnderTest> caches, boolean hasOlderRelease) {
+        this.caches = caches;
+        this.hasOlderRelease = hasOlderRelease;
+        caches.forEach(cache -> samples.add(new ArrayList<>()));
     }
 
     /** Starts the processes, and returns when each has connected its caches and warmed them up. */
-    void connect(DrillDatabase database, String redis, long seed, boolean hasFollower) throws InterruptedException {
-        List<Path> jars = database.jarsOfPods();
+    void connect(DrillDatabase database, String redisUri, long seed, boolean hasFollower) throws InterruptedException {
+        List<Path> jars = database.extraPodJars();
         for (int number = 1; number <= DatabaseWorkload.PODS; number++) {
-            pods.add(new Pod<>(number, CacheProgram.class, jars, SMALL_JVM));
+            pods.add(new Pod<>(number, CacheProgram.class, jars, SMALL_JVM_OPTIONS));
         }
-        if (hasFollower) { // first, so that it is one of the two that follow
-            follower = new Pod<>(FOLLOWER, CacheProgram.class, jars, SMALL_JVM);
-            CacheProgram.Setup setup = database.setupOf(FOLLOWER, seed, redis);
-            Pod.await(follower.command(program -> program.connect(setup)));
-            Pod.await(follower.command(CacheProgram::awaitFollowing));
+        if (hasFollower) { // first, so that it becomes one of the two active log followers
+            follower = new Pod<>(FOLLOWER_POD, CacheProgram.class, jars, SMALL_JVM_OPTIONS);
+            CacheProgram.Setup setup = database.podSetup(FOLLOWER_POD, seed, redisUri);
+            Pod.await(follower.execute(program -> program.connect(setup)));
+            Pod.await(follower.execute(CacheProgram::awaitFollowing));
         }
         List<CompletableFuture<Boolean>> connected = new ArrayList<>();
         for (Pod<CacheProgram, Status> pod : pods) {
-            CacheProgram.Setup setup = database.setupOf(pod.number(), seed, redis);
-            connected.add(pod.command(program -> program.connect(setup)));
-            if (isOlder(pod)) {
+            CacheProgram.Setup setup = database.podSetup(pod.number(), seed, redisUri);
+            connected.add(pod.execute(program -> program.connect(setup)));
+            if (runsOlderRelease(pod)) {
                 await(connected);
             }
         }
         await(connected);
     }
 
-    /** As {@link CacheProgram#start}. */
-    void start(long origin, List<String> tags) throws InterruptedException {
-        await(commandAll(program -> program.start(origin, tags)));
+    /** Starts the readers and writers, given the zero of the drill's clock and a hash tag for each shard. */
+    void start(long originNanos, List<String> tags) throws InterruptedException {
+        await(executeOnAll(program -> program.start(originNanos, tags)));
     }
 
     void killFollower() {
@@ -85,28 +88,30 @@ final class Pods implements AutoCloseable {
         }
     }
 
-    /** As {@link CacheRun#hurry}. Does not wait. */
-    void hurry() {
-        var unused = commandAll(CacheProgram::hurry);
+    /** Makes all readers and writers call at once, regardless of their rate limit. Does not wait. */
+    void wakeWorkers() {
+        var unused = executeOnAll(CacheProgram::wakeWorkers);
     }
 
-    /** As {@link CacheRun#rush}, in all pods but one. Does not wait. */
-    void rushBeside(int pod, boolean now) {
+    /** Starts or ends a read burst (more reads, no writes) in all pods but the given one. Does not wait. */
+    void setReadBurstExcept(int pod, boolean enabled) {
         for (Pod<CacheProgram, Status> other : pods) {
             if (other.number() != pod) {
-                var unused = other.command(program -> program.rush(now));
+                var unused = other.execute(program -> program.setReadBurst(enabled));
             }
         }
     }
 
     /** Ends the readers and writers, reads each row once more, and fetches all records. */
     void finish() throws InterruptedException {
-        await(commandAll(CacheProgram::settle));
-        logs = await(pods.stream().map(pod -> pod.order(CacheProgram::logs)).toList());
+        await(executeOnAll(CacheProgram::stopAndDrain));
+        histories = await(pods.stream()
+                .map(pod -> pod.submit(CacheProgram::collectHistories))
+                .toList());
     }
 
-    private List<CompletableFuture<Boolean>> commandAll(PodMain.Command<CacheProgram> command) {
-        return pods.stream().map(pod -> pod.command(command)).toList();
+    private List<CompletableFuture<Boolean>> executeOnAll(PodMain.Command<CacheProgram> command) {
+        return pods.stream().map(pod -> pod.execute(command)).toList();
     }
 
     private static <T> List<T> await(List<CompletableFuture<T>> replies) throws InterruptedException {
@@ -124,105 +129,107 @@ final class Pods implements AutoCloseable {
 
     /** The numbers of Lockstep's caches. */
     IntStream lockstepCaches() {
-        return IntStream.range(0, subjects.size())
-                .filter(cache -> !subjects.get(cache).isControl());
+        return IntStream.range(0, caches.size())
+                .filter(cache -> !caches.get(cache).isControl());
     }
 
-    private boolean isOlder(Pod<CacheProgram, Status> pod) {
-        return hasOlder && pod.number() == OLDER;
+    private boolean runsOlderRelease(Pod<CacheProgram, Status> pod) {
+        return hasOlderRelease && pod.number() == OLDER_RELEASE_POD;
     }
 
     private Stream<Status> status(int cache) {
         return pods.stream().map(pod -> pod.status().get(cache));
     }
 
-    private long sum(int cache, ToLongFunction<Status> figure) {
-        return status(cache).mapToLong(figure).sum();
+    private long sum(int cache, ToLongFunction<Status> counter) {
+        return status(cache).mapToLong(counter).sum();
     }
 
-    private Caching.Counts counts(int cache) {
-        return status(cache).map(Status::counts).reduce(Caching.Counts.NONE, Caching.Counts::plus);
+    private CacheAdapter.Counts counts(int cache) {
+        return status(cache).map(Status::counts).reduce(CacheAdapter.Counts.NONE, CacheAdapter.Counts::plus);
     }
 
     /** How many calls of the first cache have been answered until now. */
-    long answered() {
+    long successfulCalls() {
         return sum(0, Status::calls);
     }
 
     /** Call this several times a second. */
-    void sample(long now) {
-        for (int cache = 0; cache < subjects.size(); cache++) {
-            samples.get(cache).add(new Sample(now, sum(cache, Status::reads), counts(cache)));
+    void sample(long nowNanos) {
+        for (int cache = 0; cache < caches.size(); cache++) {
+            samples.get(cache).add(new Sample(nowNanos, sum(cache, Status::reads), counts(cache)));
         }
     }
 
     /** The calls of each cache until now. */
     List<CallCount> calls() {
         List<CallCount> all = new ArrayList<>();
-        for (int cache = 0; cache < subjects.size(); cache++) {
-            all.add(new CallCount(
-                    subjects.get(cache).name(), sum(cache, Status::calls), sum(cache, Status::failed), 0));
+        for (int cache = 0; cache < caches.size(); cache++) {
+            all.add(new CallCount(caches.get(cache).name(), sum(cache, Status::calls), sum(cache, Status::failed), 0));
         }
         return all;
     }
 
     /** The pods whose writers the drill waits for and measures. */
-    private Stream<Pod<CacheProgram, Status>> judged(int cache) {
-        return pods.stream().filter(pod -> cache == subjects.size() || !isOlder(pod));
+    private Stream<Pod<CacheProgram, Status>> measuredPods(int cache) {
+        return pods.stream().filter(pod -> cache == caches.size() || !runsOlderRelease(pod));
     }
 
     /** How many transactions each writer of this release has finished. */
-    List<Long> finished(int cache) {
-        return judged(cache)
+    List<Long> completedTransactions(int cache) {
+        return measuredPods(cache)
                 .flatMap(pod -> pod.status().get(cache).finished().stream())
                 .toList();
     }
 
-    /** What each writer of this release did. Only after {@link #finish}, as are the next two. */
-    List<RecoveryChecker.Work> work(int cache) {
-        return judged(cache)
-                .flatMap(pod -> logs.get(pod.number() - 1).get(cache).work().stream())
+    /** The transaction times of each writer of this release. Valid only after {@link #finish}, as are the next two methods. */
+    List<RecoveryChecker.WriterTimeline> writerTimelines(int cache) {
+        return measuredPods(cache)
+                .flatMap(pod -> histories.get(pod.number() - 1).get(cache).writerTimelines().stream())
                 .toList();
     }
 
     /** @param stored what the database has for each row */
     CacheHistory history(int cache, Map<Integer, RowVersion> stored) {
-        List<Read> last = all(cache, Log::rest);
-        Map<Integer, AtRest> rest = new HashMap<>();
+        List<Read> finalReads = mergeRecords(cache, PodHistory::finalReads);
+        Map<Integer, FinalRowState> finalStates = new HashMap<>();
         stored.forEach((row, version) -> {
-            List<Read> reads = last.stream().filter(read -> read.row() == row).toList();
+            List<Read> reads =
+                    finalReads.stream().filter(read -> read.row() == row).toList();
             if (!reads.isEmpty()) {
-                rest.put(row, new AtRest(reads, version));
+                finalStates.put(row, new FinalRowState(reads, version));
             }
         });
         return new CacheHistory(
-                all(cache, Log::reads),
-                all(cache, Log::commits),
-                rest,
-                all(cache, Log::failures),
-                all(cache, Log::parts),
+                mergeRecords(cache, PodHistory::reads),
+                mergeRecords(cache, PodHistory::commits),
+                finalStates,
+                mergeRecords(cache, PodHistory::failures),
+                mergeRecords(cache, PodHistory::overheads),
                 samples.get(cache),
-                all(cache, Log::lapses));
+                mergeRecords(cache, PodHistory::invalidationGaps));
     }
 
-    private <T> List<T> all(int cache, Function<Log, List<T>> part) {
-        return logs.stream().flatMap(pod -> part.apply(pod.get(cache)).stream()).toList();
+    private <T> List<T> mergeRecords(int cache, Function<PodHistory, List<T>> records) {
+        return histories.stream()
+                .flatMap(pod -> records.apply(pod.get(cache)).stream())
+                .toList();
     }
 
     /** Why the history cannot prove that the cache was correct; null if it can. */
     @Nullable
-    String problem(int cache) {
-        for (List<Log> pod : logs) {
-            if (pod.get(cache).problem() != null) {
-                return pod.get(cache).problem();
+    String inconclusiveReason(int cache) {
+        for (List<PodHistory> pod : histories) {
+            if (pod.get(cache).inconclusiveReason() != null) {
+                return pod.get(cache).inconclusiveReason();
             }
         }
-        long fewest = status(cache).mapToLong(pod -> pod.counts().hits()).min().orElse(0);
-        if (fewest < FEWEST_HITS) {
-            return "Redis answered only " + fewest + " reads of one pod; " + FEWEST_HITS + " are needed";
+        long minHits = status(cache).mapToLong(pod -> pod.counts().hits()).min().orElse(0);
+        if (minHits < MIN_HITS_PER_POD) {
+            return "Redis answered only " + minHits + " reads of one pod; " + MIN_HITS_PER_POD + " are needed";
         }
-        Caching.Counts counts = counts(cache);
-        if (!subjects.get(cache).isControl() && (counts.nearHits() == 0 || counts.refreshes() == 0)) {
+        CacheAdapter.Counts counts = counts(cache);
+        if (!caches.get(cache).isControl() && (counts.nearHits() == 0 || counts.refreshes() == 0)) {
             return "No near cache answered a read, or no value was refreshed";
         }
         return null;

@@ -13,92 +13,97 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Finds when writers had recovered after each fault of the database. A pure function. These times are figures of the report: they
- * depend on the machine's load, so only {@link Comeback} has a say in the verdict.
+ * Computes when the writer threads of a drill had recovered from each database fault. A pure function. These times depend on the machine's
+ * load, so they are only reported, and do not affect the verdict.
  *
- * <p>Writers are back when each of them has finished two transactions since the database accepted writes again, and none stalls
- * for more than two seconds from then until the next fault. A fault of Redis or of a pod may hold up only writers with a cache,
- * so their two seconds begin when it is over.
+ * <p>Writers have recovered when each has completed two transactions since the database accepted writes again, and none stalls for more
+ * than two seconds from then until the next fault. Writers with a cache should recover within two seconds of the baseline writers, which
+ * use none. A fault of Redis or of an application process may block only writers with a cache, so their two seconds begin when it is over.
  */
 final class RecoveryChecker {
-    static final int TRANSACTIONS = 2;
+    static final int REQUIRED_TRANSACTIONS = 2;
 
-    /** A stretch of time; it ends at {@link CacheHistory#NEVER} if the drill ended first. */
-    record Span(long from, long to) implements Serializable {}
+    /** A time interval, in nanoseconds since the drill began. It ends at {@link CacheHistory#NEVER} if the drill ended first. */
+    record Span(long fromNanos, long toNanos) implements Serializable {}
 
     /** A fault of the database as it happened. */
-    record Strike(DatabaseFault kind, long from, long healed) {}
+    record InjectedFault(DatabaseFault kind, long fromNanos, long healedNanos) {}
 
     /** The transactions of one writer in their order, each from its first try to the end of the try that succeeded. */
-    record Work(List<Span> transactions) implements Serializable {}
+    record WriterTimeline(List<Span> transactions) implements Serializable {}
 
     private RecoveryChecker() {}
 
     /**
-     * @param others the faults of Redis and of single pods
-     * @param end when the writers were stopped
+     * Returns the recovery times for each database fault.
+     *
+     * @param otherFaults the faults of Redis and of single application processes
+     * @param endNanos when the writers were stopped
      */
     static List<DatabaseOutage> check(
-            List<Strike> strikes,
-            List<Span> others,
-            List<Work> withoutCache,
-            Map<String, List<Work>> caches,
-            long end) {
-        List<Span> troubles = Stream.concat(
-                        others.stream(),
-                        strikes.stream().map(strike -> new Span(strike.from(), resumed(withoutCache, strike))))
-                .sorted(Comparator.comparingLong(Span::from))
+            List<InjectedFault> databaseFaults,
+            List<Span> otherFaults,
+            List<WriterTimeline> baselineWriters,
+            Map<String, List<WriterTimeline>> writersByCache,
+            long endNanos) {
+        List<Span> disruptions = Stream.concat(
+                        otherFaults.stream(),
+                        databaseFaults.stream()
+                                .map(fault -> new Span(fault.fromNanos(), resumedNanos(baselineWriters, fault))))
+                .sorted(Comparator.comparingLong(Span::fromNanos))
                 .toList();
         List<DatabaseOutage> outages = new ArrayList<>();
-        for (Strike strike : strikes) {
-            long resumed = resumed(withoutCache, strike);
-            Span quiet = quiet(resumed, troubles, end);
-            long plain = Math.max(resumed, lastStall(withoutCache, quiet));
-            long since = quiet(plain, troubles, end).from();
-            Map<String, Long> back = new LinkedHashMap<>();
-            caches.forEach(
-                    (name, writers) -> back.put(name, Math.max(resumed(writers, strike), lastStall(writers, quiet))));
+        for (InjectedFault fault : databaseFaults) {
+            long resumedNanos = resumedNanos(baselineWriters, fault);
+            Span quietPeriod = nextQuietPeriod(resumedNanos, disruptions, endNanos);
+            long baselineRecoveredNanos = Math.max(resumedNanos, lastStallEndNanos(baselineWriters, quietPeriod));
+            long quietSinceNanos = nextQuietPeriod(baselineRecoveredNanos, disruptions, endNanos)
+                    .fromNanos();
+            Map<String, Long> recoveredNanosByCache = new LinkedHashMap<>();
+            writersByCache.forEach((name, writers) -> recoveredNanosByCache.put(
+                    name, Math.max(resumedNanos(writers, fault), lastStallEndNanos(writers, quietPeriod))));
             outages.add(new DatabaseOutage(
-                    strike.kind(),
-                    strike.from(),
-                    strike.healed(),
-                    plain,
-                    since > end - RecoveryLimit.NANOS ? NEVER : since + RecoveryLimit.NANOS,
-                    back));
+                    fault.kind(),
+                    fault.fromNanos(),
+                    fault.healedNanos(),
+                    baselineRecoveredNanos,
+                    quietSinceNanos > endNanos - RecoveryLimit.NANOS ? NEVER : quietSinceNanos + RecoveryLimit.NANOS,
+                    recoveredNanosByCache));
         }
         return outages;
     }
 
-    private static long resumed(List<Work> writers, Strike strike) {
+    private static long resumedNanos(List<WriterTimeline> writers, InjectedFault fault) {
         return writers.stream()
                 .mapToLong(writer -> writer.transactions().stream()
-                        .mapToLong(Span::to)
-                        .filter(to -> to > strike.healed())
-                        .skip(TRANSACTIONS - 1)
+                        .mapToLong(Span::toNanos)
+                        .filter(endNanos -> endNanos > fault.healedNanos())
+                        .skip(REQUIRED_TRANSACTIONS - 1)
                         .findFirst()
                         .orElse(NEVER))
                 .max()
                 .orElse(NEVER);
     }
 
-    /** The first time without a fault, from this moment on, that is long enough for writers to come back. */
-    private static Span quiet(long moment, List<Span> troubles, long end) {
-        long from = moment;
-        for (Span trouble : troubles) {
-            if (trouble.from() - RecoveryLimit.NANOS > from) {
-                return new Span(from, trouble.from());
+    /** The first period without a fault, from the given time on, that is long enough for writers to recover. */
+    private static Span nextQuietPeriod(long earliestNanos, List<Span> disruptions, long endNanos) {
+        long fromNanos = earliestNanos;
+        for (Span disruption : disruptions) {
+            if (disruption.fromNanos() - RecoveryLimit.NANOS > fromNanos) {
+                return new Span(fromNanos, disruption.fromNanos());
             }
-            from = Math.max(from, trouble.to());
+            fromNanos = Math.max(fromNanos, disruption.toNanos());
         }
-        return new Span(from, end);
+        return new Span(fromNanos, endNanos);
     }
 
-    private static long lastStall(List<Work> writers, Span quiet) {
+    private static long lastStallEndNanos(List<WriterTimeline> writers, Span quietPeriod) {
         return writers.stream()
                 .flatMap(writer -> writer.transactions().stream())
-                .filter(one ->
-                        Math.min(one.to(), quiet.to()) - Math.max(one.from(), quiet.from()) > RecoveryLimit.NANOS)
-                .mapToLong(Span::to)
+                .filter(transaction -> Math.min(transaction.toNanos(), quietPeriod.toNanos())
+                                - Math.max(transaction.fromNanos(), quietPeriod.fromNanos())
+                        > RecoveryLimit.NANOS)
+                .mapToLong(Span::toNanos)
                 .max()
                 .orElse(0);
     }

@@ -7,25 +7,27 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The sockets that the clients of one pod have opened to Redis, so that a {@link RedisCut} can tell them from others. Thread-safe. */
+/**
+ * Tracks the sockets that this process has opened to Redis, so that a drill can partition them without affecting other processes.
+ * Thread-safe.
+ */
 final class RedisSockets implements NettyCustomizer {
-    private final Set<Channel> open = ConcurrentHashMap.newKeySet();
+    private final Set<Channel> openChannels = ConcurrentHashMap.newKeySet();
 
     @Override
     public void afterChannelInitialized(Channel channel) {
-        open.add(channel);
-        channel.closeFuture().addListener(closed -> open.remove(channel));
+        openChannels.add(channel);
+        channel.closeFuture().addListener(closed -> openChannels.remove(channel));
     }
 
-    /** Their local ports. */
-    Set<Integer> ports() {
-        Set<Integer> ports = new HashSet<>();
-        for (Channel channel : open) {
-            // Channel.localAddress would remember its answer, even for a socket that has no port yet.
+    Set<Integer> localPorts() {
+        Set<Integer> localPorts = new HashSet<>();
+        for (Channel channel : openChannels) {
+            // Channel.localAddress would cache its result, even for a socket that has no port yet.
             if (channel.unsafe().localAddress() instanceof InetSocketAddress address) {
-                ports.add(address.getPort());
+                localPorts.add(address.getPort());
             }
         }
-        return ports;
+        return localPorts;
     }
 }

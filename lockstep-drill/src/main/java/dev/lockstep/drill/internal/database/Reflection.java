@@ -19,7 +19,7 @@ final class Reflection {
 
     private Reflection() {}
 
-    static URL[] jar(Path file) {
+    static URL[] jarUrls(Path file) {
         if (!Files.isRegularFile(file)) {
             throw new IllegalArgumentException(file + " is no file, expected a jar");
         }
@@ -45,14 +45,15 @@ final class Reflection {
 
     /** Calls the public method that takes these arguments; a static one if the target is a class. */
     static Object call(Object target, String name, Object... arguments) throws Exception {
-        Class<?> type = target instanceof Class<?> named ? named : target.getClass();
+        Class<?> type = target instanceof Class<?> targetClass ? targetClass : target.getClass();
         Method method = Arrays.stream(type.getMethods())
-                .filter(one -> one.getName().equals(name) && one.getParameterCount() == arguments.length)
-                .filter(one -> IntStream.range(0, arguments.length)
-                        .allMatch(i -> boxed(one.getParameterTypes()[i]).isInstance(arguments[i])))
+                .filter(candidate ->
+                        candidate.getName().equals(name) && candidate.getParameterCount() == arguments.length)
+                .filter(candidate -> IntStream.range(0, arguments.length)
+                        .allMatch(i -> boxed(candidate.getParameterTypes()[i]).isInstance(arguments[i])))
                 // A list of keys would also pass as one key.
                 .min(Comparator.comparing(
-                        one -> List.of(one.getParameterTypes()).contains(Object.class)))
+                        candidate -> List.of(candidate.getParameterTypes()).contains(Object.class)))
                 .orElseThrow(() -> new NoSuchMethodException(type.getName() + "." + name));
         return invoke(method, target, arguments);
     }

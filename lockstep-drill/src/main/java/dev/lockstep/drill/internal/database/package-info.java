@@ -1,6 +1,6 @@
 /**
- * The drill of caches beside a database. The caches run in <em>pods</em>, which are JVMs that faults can stop and cut off. Begin at
- * {@code DatabaseExecution}.
+ * The database drill, a fault-injection test of database caches. The caches run in <em>pods</em>: child JVMs that faults can freeze and
+ * disconnect. Start reading at {@code DatabaseExecution}.
  */
 @NullMarked
 package dev.lockstep.drill.internal.database;

@@ -1,15 +1,14 @@
 package dev.lockstep.drill.internal.faults;
 
 import dev.lockstep.drill.DrillListener;
-import dev.lockstep.drill.Figures;
 import java.io.Serializable;
 import java.util.Map;
 
 /**
- * How many calls one client or cache has made until some moment.
+ * A snapshot of the call counters of one client or cache in a drill.
  *
- * @param unconfirmed how many of the failed calls are writes as in {@link Figures#unconfirmed}
- * @param atNanos a moment just before the count, on the drill's clock
+ * @param unconfirmed how many of the failed calls were durable writes that were executed, but that too few replicas confirmed in time
+ * @param atNanos a time just before the snapshot, on the drill's clock
  * @param bySlot all calls that have ended, by the slot of their key
  */
 public record CallCount(String client, long ok, long failed, long unconfirmed, long atNanos, Map<Integer, Long> bySlot)
@@ -23,10 +22,10 @@ public record CallCount(String client, long ok, long failed, long unconfirmed, l
     }
 
     /** What the client has done in the given time since an earlier count. */
-    DrillListener.Calls since(CallCount before, long nanos) {
+    DrillListener.Calls since(CallCount before, long elapsedNanos) {
         return new DrillListener.Calls(
                 client,
-                (ok - before.ok) * 1_000_000_000 / Math.max(1, nanos),
+                (ok - before.ok) * 1_000_000_000 / Math.max(1, elapsedNanos),
                 failed - before.failed,
                 unconfirmed - before.unconfirmed);
     }

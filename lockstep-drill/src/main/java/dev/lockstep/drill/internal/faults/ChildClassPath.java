@@ -19,29 +19,32 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 
 /**
- * The class path with which another JVM finds what a class loader of this one does. {@code java.class.path} is not enough: a Spring
- * Boot jar, a plugin of Maven and the module path do not use it.
+ * Builds a class path with which a child JVM finds the same classes as a given class loader. {@code java.class.path} is not enough: Spring
+ * Boot jars, Maven plugins and the module path do not use it.
  */
 final class ChildClassPath {
 
     private ChildClassPath() {}
 
-    /** @param folder gets a copy of each jar that lies within another, which the JVM cannot open there */
+    /** @param folder receives a copy of each nested jar, which a JVM cannot open in place */
     static String of(ClassLoader loader, Path folder) {
         Set<String> entries = new LinkedHashSet<>();
         entries.add(System.getProperty("java.class.path"));
         try {
             for (URL root : Collections.list(loader.getResources(""))) {
                 if (root.getProtocol().equals("file")) {
-                    entries.add(file(root));
+                    entries.add(toFilePath(root));
                 }
             }
             for (URL manifest : Collections.list(loader.getResources(JarFile.MANIFEST_NAME))) {
                 if (manifest.openConnection() instanceof JarURLConnection jar) {
-                    URL place = jar.getJarFileURL();
-                    boolean isFile = place.getProtocol().equals("file")
-                            && !place.getPath().contains("!/");
-                    entries.add(isFile ? file(place) : copy(jar.getJarFile(), folder.resolve(entries.size() + ".jar")));
+                    URL jarUrl = jar.getJarFileURL();
+                    boolean isFile = jarUrl.getProtocol().equals("file")
+                            && !jarUrl.getPath().contains("!/");
+                    entries.add(
+                            isFile
+                                    ? toFilePath(jarUrl)
+                                    : copy(jar.getJarFile(), folder.resolve(entries.size() + ".jar")));
                 }
             }
         } catch (IOException e) {
@@ -50,8 +53,8 @@ final class ChildClassPath {
         return String.join(File.pathSeparator, entries);
     }
 
-    /** Some class loaders leave the spaces in their URLs. */
-    private static String file(URL url) {
+    /** Some class loaders do not escape the spaces in their URLs. */
+    private static String toFilePath(URL url) {
         return URI.create(url.toString().replace(" ", "%20")).getPath();
     }
 

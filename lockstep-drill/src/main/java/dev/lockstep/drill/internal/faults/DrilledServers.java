@@ -21,68 +21,71 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The Redis servers of a drill, with its clock. It starts and observes them, injects the faults, and waits for recovery. */
+/**
+ * The Redis servers of a drill (a fault-injection test), and the drill's clock. Starts and observes the servers, drives the fault
+ * injection, and waits for recovery.
+ */
 public final class DrilledServers implements AutoCloseable {
     public static final String PASSWORD = "drill";
 
     private static final long TICK_NANOS = 20_000_000;
-    private static final long SECOND = 1_000_000_000;
-    private static final long PATIENCE_NANOS = 60_000_000_000L;
+    private static final long PROGRESS_INTERVAL_NANOS = 1_000_000_000;
+    private static final long RECOVERY_TIMEOUT_NANOS = 60_000_000_000L;
 
     private final DrillSettings.Topology topology;
     private final LocalDeployment deployment;
-    private final Guard guard;
+    private final GuardScript guard;
     private final LongSupplier nanoTime;
     private final DrillListener listener;
     private final ObservedShards observed;
     private final ServerPoller poller;
     private final StrayReplicas strayReplicas;
-    private final Placement placement;
-    private final Map<String, CallCount> shownCounts = new HashMap<>();
-    private @Nullable Addresses addresses;
-    private volatile long origin;
-    private long progressShownAt;
+    private final SlotPlacement placement;
+    private final Map<String, CallCount> lastReportedCounts = new HashMap<>();
+    private @Nullable SimulatedEndpoints endpoints;
+    private volatile long originNanos;
+    private long lastProgressNanos;
 
     private DrilledServers(
             DrillSettings.Topology topology,
             LocalDeployment deployment,
-            Guard guard,
+            GuardScript guard,
             LongSupplier nanoTime,
             DrillListener listener) {
         this.topology = topology;
         this.deployment = deployment;
         this.guard = guard;
         this.nanoTime = nanoTime;
-        this.origin = nanoTime.getAsLong();
+        this.originNanos = nanoTime.getAsLong();
         this.listener = listener;
         this.observed = new ObservedShards(Schedule.shards(topology));
-        this.poller = new ServerPoller(deployment, observed, this::now);
+        this.poller = new ServerPoller(deployment, observed, this::nowNanos);
         this.strayReplicas = new StrayReplicas(deployment, observed, this::reportFault);
-        this.placement = SlotOwners.number(deployment, observed);
+        this.placement = SlotOwners.assignShards(deployment, observed);
     }
 
     /** @param serverBin null for the bundled server */
     public static DrilledServers start(
             DrillSettings.Topology topology, @Nullable Path serverBin, LongSupplier nanoTime, DrillListener listener) {
-        LocalRedis plan = plan(topology).password(PASSWORD).links(true);
+        LocalRedis builder = builderFor(topology).password(PASSWORD).links(true);
         if (serverBin != null) {
-            plan.serverBin(serverBin);
+            builder.serverBin(serverBin);
         }
-        LocalDeployment deployment = plan.start();
+        LocalDeployment deployment = builder.start();
         try {
-            return new DrilledServers(topology, deployment, new Guard(serverBin, PASSWORD), nanoTime, listener);
+            return new DrilledServers(topology, deployment, new GuardScript(serverBin, PASSWORD), nanoTime, listener);
         } catch (RuntimeException e) {
             deployment.close();
             throw e;
         }
     }
 
-    private static LocalRedis plan(DrillSettings.Topology topology) {
+    private static LocalRedis builderFor(DrillSettings.Topology topology) {
         return switch (topology) {
             case SENTINEL, ENDPOINT -> LocalRedis.sentinel().replicas(2);
             case CLUSTER ->
-                // A primary that is replaced while slots leave it becomes a replica only if it may migrate. It may then
-                // follow another shard, and StrayReplicas sends it back. The barrier keeps other replicas in place.
+                // A primary that is replaced while slots leave it becomes a replica only if it may migrate. It may
+                // then follow another shard, and the drill sends it back. The barrier keeps other replicas in place.
                 LocalRedis.cluster()
                         .shards(Schedule.shards(topology))
                         .replicas(1)
@@ -91,43 +94,45 @@ public final class DrilledServers implements AutoCloseable {
         };
     }
 
-    /** Puts a model of an endpoint in front of the servers. Returns the URIs for its clients. */
-    public List<String> behind(DrillEndpoint endpoint) {
-        addresses = new Addresses(EndpointModel.of(endpoint.id()), deployment, observed.shard(0), this::reportFault);
-        addresses.open();
-        return addresses.uris();
+    /** Puts a simulated service endpoint in front of the servers. Returns the URIs for its clients. */
+    public List<String> openEndpoints(DrillEndpoint endpoint) {
+        endpoints = new SimulatedEndpoints(
+                EndpointModel.of(endpoint.id()), deployment, observed.shard(0), this::reportFault);
+        endpoints.open();
+        return endpoints.uris();
     }
 
     /** Sets the drill's clock to zero, just before the first call. */
     public void startClock() {
-        origin = nanoTime.getAsLong();
+        originNanos = nanoTime.getAsLong();
     }
 
     /** The time of the first call, by the clock that all processes of this machine share. */
-    public long origin() {
-        return origin;
+    public long originNanos() {
+        return originNanos;
     }
 
     /** Nanoseconds since the first call. */
-    public long now() {
-        return nanoTime.getAsLong() - origin;
+    public long nowNanos() {
+        return nanoTime.getAsLong() - originNanos;
     }
 
-    private void reportFault(String what) {
-        listener.onFault(now(), what);
+    private void reportFault(String description) {
+        listener.onFault(nowNanos(), description);
     }
 
     /** Reports the calls since the last report, once a second at most. */
-    public void reportProgress(long length, Supplier<List<CallCount>> counts) {
-        long now = now();
-        if (now - progressShownAt >= SECOND) {
+    public void reportProgress(long lengthNanos, Supplier<List<CallCount>> counts) {
+        long nowNanos = nowNanos();
+        if (nowNanos - lastProgressNanos >= PROGRESS_INTERVAL_NANOS) {
             List<DrillListener.Calls> calls = new ArrayList<>();
             for (CallCount count : counts.get()) {
-                calls.add(count.since(shownCounts.getOrDefault(count.client(), CallCount.NONE), now - progressShownAt));
-                shownCounts.put(count.client(), count);
+                calls.add(count.since(
+                        lastReportedCounts.getOrDefault(count.client(), CallCount.NONE), nowNanos - lastProgressNanos));
+                lastReportedCounts.put(count.client(), count);
             }
-            progressShownAt = now;
-            listener.onProgress(new DrillListener.Progress(now, length, observed.primaries(), calls));
+            lastProgressNanos = nowNanos;
+            listener.onProgress(new DrillListener.Progress(nowNanos, lengthNanos, observed.primaries(), calls));
         }
     }
 
@@ -151,7 +156,7 @@ public final class DrilledServers implements AutoCloseable {
                 .toList();
     }
 
-    public Placement placement() {
+    public SlotPlacement placement() {
         return placement;
     }
 
@@ -161,66 +166,67 @@ public final class DrilledServers implements AutoCloseable {
      * @param keySlots the slots in which the workload has keys
      * @param calls how many calls have been answered until now
      */
-    public FaultLoop faults(Schedule schedule, Set<Integer> keySlots, LongSupplier calls) {
-        return faults(schedule, keySlots, calls, null);
+    public FaultLoop newFaultLoop(Schedule schedule, Set<Integer> keySlots, LongSupplier calls) {
+        return newFaultLoop(schedule, keySlots, calls, null);
     }
 
     /** @param application the process that {@link FaultKind#PAUSE_APP} freezes; null if the schedule lacks that fault */
-    public FaultLoop faults(
+    public FaultLoop newFaultLoop(
             Schedule schedule, Set<Integer> keySlots, LongSupplier calls, @Nullable LocalProcess application) {
         FaultContext context =
-                new FaultContext(deployment, observed, placement, keySlots, guard, this::now, application);
+                new FaultContext(deployment, observed, placement, keySlots, guard, this::nowNanos, application);
         return new FaultLoop(context, poller, schedule, calls, this::reportFault);
     }
 
     /** Injects the faults that are due, until the given time has passed and all faults are over. */
-    public void strike(FaultLoop faults, Duration length, Runnable meanwhile) throws InterruptedException {
-        while (now() < length.toNanos() || !faults.isDone()) {
+    public void runFaults(FaultLoop faults, Duration length, Runnable onTick) throws InterruptedException {
+        while (nowNanos() < length.toNanos() || !faults.isDone()) {
             observe();
-            faults.tick(now());
-            meanwhile.run();
-            pause();
+            faults.tick(nowNanos());
+            onTick.run();
+            sleepOneTick();
         }
     }
 
     /** Heals the remaining faults. Returns when the deployment has recovered, or the time for that is up. */
     public void recover(FaultLoop faults) throws InterruptedException {
-        faults.healAll(now());
-        long patience = now() + PATIENCE_NANOS;
-        while (!poller.isWhole() && now() < patience) {
+        faults.healAll(nowNanos());
+        long deadlineNanos = nowNanos() + RECOVERY_TIMEOUT_NANOS;
+        while (!poller.isHealthy() && nowNanos() < deadlineNanos) {
             observe();
-            pause();
+            sleepOneTick();
         }
     }
 
     private void observe() {
         poller.tick();
         strayReplicas.tick();
-        if (addresses != null) {
-            addresses.tick(now());
+        if (endpoints != null) {
+            endpoints.tick(nowNanos());
         }
     }
 
-    public boolean isWhole() {
-        return poller.isWhole();
+    public boolean isHealthy() {
+        return poller.isHealthy();
     }
 
-    private static void pause() throws InterruptedException {
+    private static void sleepOneTick() throws InterruptedException {
         TimeUnit.NANOSECONDS.sleep(TICK_NANOS);
     }
 
     /** The servers and their settings that are not defaults, one line each. */
     public List<String> description() {
-        List<String> lines = new ArrayList<>(
-                List.of(deployment.serverVersion(), shape() + ", and a proxy before each of them for faults of links"));
-        if (addresses != null) {
-            lines.add(addresses.description());
+        List<String> lines = new ArrayList<>(List.of(
+                deployment.serverVersion(),
+                describeTopology() + ", and a proxy before each of them for faults of links"));
+        if (endpoints != null) {
+            lines.add(endpoints.description());
         }
         lines.addAll(deployment.nonDefaultSettings());
         return lines;
     }
 
-    private String shape() {
+    private String describeTopology() {
         return switch (topology) {
             case SENTINEL, ENDPOINT -> "1 primary, 2 replicas, 3 Sentinels, quorum 2";
             case CLUSTER -> "a cluster of 3 shards, each of 1 primary and 1 replica";
@@ -229,15 +235,15 @@ public final class DrilledServers implements AutoCloseable {
 
     /** How often another node became primary. */
     public int failovers() {
-        return (int) observed.changes().stream()
-                .filter(change -> !change.from().equals(change.to()))
+        return (int) observed.primaryChanges().stream()
+                .filter(change -> !change.oldPrimary().equals(change.newPrimary()))
                 .count();
     }
 
     @Override
     public void close() {
-        if (addresses != null) {
-            addresses.close();
+        if (endpoints != null) {
+            endpoints.close();
         }
         poller.close();
         deployment.close();

@@ -7,15 +7,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * How the address of a {@code DrillEndpoint} behaves.
+ * The routing behaviour of a simulated service endpoint in front of a drill's servers.
  *
  * @param hasReader whether a second address leads to the replicas
- * @param spreads whether the address spreads connections over all nodes, instead of following the primary
+ * @param loadBalanced whether the address spreads connections over all nodes, instead of following the primary
  */
-public record EndpointModel(String id, EndpointKind kind, boolean hasReader, boolean spreads) {
+public record EndpointModel(String id, EndpointKind kind, boolean hasReader, boolean loadBalanced) {
 
-    /** Every model, by its id. */
-    private static final Map<String, EndpointModel> ALL = Stream.concat(
+    private static final Map<String, EndpointModel> BY_ID = Stream.concat(
                     Stream.of(EndpointKind.values()).map(kind -> new EndpointModel(kind.label(), kind, false, false)),
                     Stream.of(
                             new EndpointModel("elasticache-reader", EndpointKind.ELASTICACHE, true, false),
@@ -24,10 +23,10 @@ public record EndpointModel(String id, EndpointKind kind, boolean hasReader, boo
 
     /** @throws IllegalArgumentException if there is no such model; the message lists the known ones */
     public static EndpointModel of(String id) {
-        EndpointModel model = ALL.get(id);
+        EndpointModel model = BY_ID.get(id);
         if (model == null) {
             throw new IllegalArgumentException(
-                    "Unknown endpoint '" + id + "'. Known are: " + String.join(", ", new TreeSet<>(ALL.keySet())));
+                    "Unknown endpoint '" + id + "'. Known are: " + String.join(", ", new TreeSet<>(BY_ID.keySet())));
         }
         return model;
     }

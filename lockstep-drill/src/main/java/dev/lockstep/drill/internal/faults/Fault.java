@@ -5,34 +5,34 @@ import dev.lockstep.drill.internal.faults.FaultTable.Trait;
 import java.time.Duration;
 
 /**
- * One fault of a schedule.
+ * One fault of a drill's schedule.
  *
- * @param lasting from its beginning until it is healed
- * @param pick which shard, and which of several possible targets in it
+ * @param duration the time from its injection until it is healed
+ * @param selector a random number that selects the shard, and the target within it
  * @param delay the delay of a slow link in each direction; zero for other faults
  */
-public record Fault(FaultKind kind, Duration lasting, int pick, Duration delay) {
+public record Fault(FaultKind kind, Duration duration, int selector, Duration delay) {
 
-    /** The shard that the fault strikes. */
-    int shard(int shards) {
-        return pick % shards;
+    /** The index of the affected shard. */
+    int shard(int shardCount) {
+        return selector % shardCount;
     }
 
     /** The shard to which slots move. */
-    int destination(int shards) {
-        return (shard(shards) + 1 + pick % (shards - 1)) % shards;
+    int destinationShard(int shardCount) {
+        return (shard(shardCount) + 1 + selector % (shardCount - 1)) % shardCount;
     }
 
     /** The index of the target among the candidates within the shard. */
-    int choice(int shards, int targets) {
-        return pick / shards % targets;
+    int targetIndex(int shardCount, int candidateCount) {
+        return selector / shardCount % candidateCount;
     }
 
-    FaultTable.Row row() {
+    FaultTable.Row definition() {
         return FaultTable.of(kind);
     }
 
     boolean has(Trait trait) {
-        return row().has(trait);
+        return definition().has(trait);
     }
 }

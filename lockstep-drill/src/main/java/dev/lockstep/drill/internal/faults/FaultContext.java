@@ -9,19 +9,21 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a fault works with: the servers, their observed state, and the slots of the workload's keys.
+ * Everything needed to inject a fault: the servers, their observed state, and the slots of the workload's keys.
  *
+ * @param placement which shard owns which slot
  * @param keySlots the slots in which the workload has keys
- * @param clock nanoseconds since the first call
+ * @param guard the start script that keeps a primary from returning empty and wiping its replicas
+ * @param nanoClock nanoseconds since the drill's first call
  * @param application the process of the clients; null if they run in this JVM
  */
 record FaultContext(
         LocalDeployment deployment,
         ObservedShards observed,
-        Placement placement,
+        SlotPlacement placement,
         Set<Integer> keySlots,
-        Guard guard,
-        LongSupplier clock,
+        GuardScript guard,
+        LongSupplier nanoClock,
         @Nullable LocalProcess application) {
 
     /** The present or last primary of a shard. */
@@ -29,7 +31,7 @@ record FaultContext(
         return deployment.server(String.valueOf(observed.shard(shard).primary()));
     }
 
-    List<LocalServer> named(List<String> names) {
+    List<LocalServer> nodesNamed(List<String> names) {
         return deployment.dataNodes().stream()
                 .filter(node -> names.contains(node.name()))
                 .toList();

@@ -5,7 +5,7 @@ import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.NodeLane;
 import dev.lockstep.drill.internal.faults.FaultTable.Target;
 import dev.lockstep.drill.internal.faults.FaultTable.Trait;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -16,33 +16,36 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out a schedule: begins each fault when it is due and the deployment can bear it, heals it, and notes when the deployment has
- * recovered. One thread calls {@link #tick} every few milliseconds; time is an argument.
+ * Executes a drill's fault schedule. Each fault is <em>injected</em> when it is due and the deployment can tolerate it, <em>healed</em>
+ * after its duration, and <em>settled</em> once the deployment has recovered. One thread calls {@link #tick} every few milliseconds with
+ * the current time.
  */
 public final class FaultLoop {
 
-    /** Fewer calls within a fault prove nothing about it; the shard that it strikes must have its share of them. */
-    public static final int CALLS_PER_FAULT = 200;
+    /** Fewer calls during a fault prove nothing about it. The affected shard must get its share of them. */
+    public static final int MIN_CALLS_PER_FAULT = 200;
 
-    private static final long PATIENCE_NANOS = 60_000_000_000L;
+    private static final long TIMEOUT_NANOS = 60_000_000_000L;
     /** The effects of a fault show in the calls right after it, so this many calls still count as part of the fault. */
-    private static final long CALLS_AFTERWARDS = 2L * CALLS_PER_FAULT;
+    private static final long CALLS_AFTER_HEALING = 2L * MIN_CALLS_PER_FAULT;
 
-    private static final long LONGEST_WAIT_NANOS = 10_000_000_000L;
+    private static final long MAX_CALL_WAIT_NANOS = 10_000_000_000L;
 
-    private static final class Running {
+    private static final class ActiveFault {
         final FaultRun run;
-        final long from;
-        long healed = -1;
-        long callsUntilHealed;
+        final long startNanos;
+        /** -1 until the fault is healed. */
+        long healedNanos = -1;
+
+        long callCountAtHealing;
         boolean needsMoreCalls;
 
-        Running(FaultRun run, long from) {
+        ActiveFault(FaultRun run, long startNanos) {
             this.run = run;
-            this.from = from;
+            this.startNanos = startNanos;
         }
 
-        boolean isPause() {
+        boolean isApplicationPause() {
             return run.fault().kind() == FaultKind.PAUSE_APP;
         }
     }
@@ -50,119 +53,121 @@ public final class FaultLoop {
     private final FaultContext context;
     private final ObservedShards observed;
     private final ServerPoller poller;
-    private final LongSupplier calls;
+    private final LongSupplier callCount;
     private final List<FaultObserver> observers = new ArrayList<>();
     private final Consumer<String> progress;
-    private final Deque<Schedule.Step> due;
-    private final List<Running> running = new ArrayList<>();
-    private final List<FaultWindow> done = new ArrayList<>();
-    private long waitingSince = -1;
+    private final Deque<Schedule.Step> pendingSteps;
+    private final List<ActiveFault> running = new ArrayList<>();
+    private final List<FaultWindow> settledWindows = new ArrayList<>();
+    /** Since when the next step has been due but unable to begin; -1 if it is not blocked. */
+    private long blockedSinceNanos = -1;
 
     /** When the application was last known to be frozen. The wait for its calls counts from then at the earliest. */
-    private long lastPaused;
+    private long lastPausedNanos;
 
     @Nullable
-    private String problem;
+    private String failureReason;
 
-    /** @param calls how many calls have been answered until now */
+    /** @param callCount how many calls have been answered until now */
     FaultLoop(
             FaultContext context,
             ServerPoller poller,
             Schedule schedule,
-            LongSupplier calls,
+            LongSupplier callCount,
             Consumer<String> progress) {
         this.context = context;
         this.observed = context.observed();
         this.poller = poller;
-        this.calls = calls;
+        this.callCount = callCount;
         this.progress = progress;
-        this.due = new ArrayDeque<>(schedule.steps());
+        this.pendingSteps = new ArrayDeque<>(schedule.steps());
     }
 
     public void addObserver(FaultObserver observer) {
         observers.add(observer);
     }
 
-    /** Does what is due. Blocks while a server starts again, which is a fraction of a second. */
-    void tick(long now) {
-        beginDue(now);
-        if (running.stream().anyMatch(fault -> fault.isPause() && fault.healed < 0)) {
-            lastPaused = now;
+    /** Injects, heals and settles the faults that are due. Blocks while a server restarts, which takes a fraction of a second. */
+    void tick(long nowNanos) {
+        injectNextIfDue(nowNanos);
+        if (running.stream().anyMatch(fault -> fault.isApplicationPause() && fault.healedNanos < 0)) {
+            lastPausedNanos = nowNanos;
         }
-        boolean anyHealed = false;
-        for (Running fault : running) {
-            long ends = fault.from + fault.run.fault().lasting().toNanos();
-            if (fault.healed < 0 && now >= ends && mayHeal(fault)) {
-                heal(fault, now);
-            } else if (fault.healed < 0 && now > ends + PATIENCE_NANOS) {
-                giveUp("The fault \"" + text(fault) + "\" had not taken effect after " + Words.at(now - fault.from));
+        boolean anyCanSettle = false;
+        for (ActiveFault fault : running) {
+            long healAtNanos = fault.startNanos + fault.run.fault().duration().toNanos();
+            if (fault.healedNanos < 0 && nowNanos >= healAtNanos && mayHeal(fault)) {
+                heal(fault, nowNanos);
+            } else if (fault.healedNanos < 0 && nowNanos > healAtNanos + TIMEOUT_NANOS) {
+                abort("The fault \"" + describe(fault) + "\" had not taken effect after "
+                        + Formats.timestamp(nowNanos - fault.startNanos));
             }
-            FaultWindow soFar = window(fault, now);
-            fault.needsMoreCalls = observers.stream().anyMatch(observer -> observer.needsMoreCalls(soFar));
-            if (fault.healed >= 0
-                    && now > fault.healed + PATIENCE_NANOS
+            FaultWindow windowSoFar = window(fault, nowNanos);
+            fault.needsMoreCalls = observers.stream().anyMatch(observer -> observer.needsMoreCalls(windowSoFar));
+            if (fault.healedNanos >= 0
+                    && nowNanos > fault.healedNanos + TIMEOUT_NANOS
                     && !fault.needsMoreCalls
-                    && !poller.isWhole()) {
-                giveUp("The deployment was not whole again " + Words.at(now - fault.healed) + " after \"" + text(fault)
-                        + "\" was healed: " + poller.trouble());
+                    && !poller.isHealthy()) {
+                abort("The deployment was not whole again " + Formats.timestamp(nowNanos - fault.healedNanos)
+                        + " after \"" + describe(fault) + "\" was healed: " + poller.unhealthyReason());
             }
-            anyHealed |= isHealed(fault, now);
+            anyCanSettle |= canSettle(fault, nowNanos);
         }
-        if (anyHealed && poller.isWhole()) {
-            settle(now);
+        if (anyCanSettle && poller.isHealthy()) {
+            settle(nowNanos);
         }
     }
 
     /** The application stays frozen until a failover that is under way has happened, however slow the machine is. */
-    private boolean mayHeal(Running fault) {
-        if (!fault.isPause()) {
+    private boolean mayHeal(ActiveFault fault) {
+        if (!fault.isApplicationPause()) {
             return fault.run.mayHeal();
         }
         return running.stream()
-                .filter(other -> other.healed < 0 && other.run.fault().has(Trait.TAKES_PRIMARY))
+                .filter(other -> other.healedNanos < 0 && other.run.fault().has(Trait.DISRUPTS_PRIMARY))
                 .allMatch(other -> other.run.mayHeal());
     }
 
     /** Whether the fault is healed, and since then every node was polled and enough calls were made. */
-    private boolean isHealed(Running fault, long now) {
-        return fault.healed >= 0
+    private boolean canSettle(ActiveFault fault, long nowNanos) {
+        return fault.healedNanos >= 0
                 && !fault.needsMoreCalls
-                && now > fault.healed + ServerPoller.SURELY_ASKED_NANOS
-                && (calls.getAsLong() - fault.callsUntilHealed >= CALLS_AFTERWARDS
-                        || now > Math.max(fault.healed, lastPaused) + LONGEST_WAIT_NANOS);
+                && nowNanos > fault.healedNanos + ServerPoller.MAX_POLL_CYCLE_NANOS
+                && (callCount.getAsLong() - fault.callCountAtHealing >= CALLS_AFTER_HEALING
+                        || nowNanos > Math.max(fault.healedNanos, lastPausedNanos) + MAX_CALL_WAIT_NANOS);
     }
 
-    private void beginDue(long now) {
-        Schedule.Step step = due.peek();
-        if (step == null || now < step.at().toNanos() || problem != null) {
+    private void injectNextIfDue(long nowNanos) {
+        Schedule.Step step = pendingSteps.peek();
+        if (step == null || nowNanos < step.at().toNanos() || failureReason != null) {
             return;
         }
         if (!canBegin(step.fault()) || waitsForNext(step)) {
             boolean awaitsCalls = running.stream().anyMatch(fault -> fault.needsMoreCalls);
-            waitingSince = waitingSince < 0 || awaitsCalls ? now : waitingSince;
-            if (now > waitingSince + PATIENCE_NANOS) {
-                giveUp("The deployment was not whole again " + Words.at(now - waitingSince) + " after "
-                        + step.fault().kind().id() + " was due: " + poller.trouble());
+            blockedSinceNanos = blockedSinceNanos < 0 || awaitsCalls ? nowNanos : blockedSinceNanos;
+            if (nowNanos > blockedSinceNanos + TIMEOUT_NANOS) {
+                abort("The deployment was not whole again " + Formats.timestamp(nowNanos - blockedSinceNanos)
+                        + " after " + step.fault().kind().id() + " was due: " + poller.unhealthyReason());
             }
             return;
         }
-        due.remove();
-        waitingSince = -1;
+        pendingSteps.remove();
+        blockedSinceNanos = -1;
         List<FaultKind> others =
                 running.stream().map(other -> other.run.fault().kind()).toList();
-        int shard = step.fault().shard(observed.count());
+        int shard = step.fault().shard(observed.shardCount());
         observers.forEach(observer -> observer.beforeFault(step.fault().kind(), shard, others));
-        long from = context.clock().getAsLong();
-        Running fault = new Running(FaultRun.begin(context, step.fault()), from);
-        observers.forEach(FaultObserver::faultInjected);
+        long startNanos = context.nanoClock().getAsLong();
+        ActiveFault fault = new ActiveFault(FaultRun.inject(context, step.fault()), startNanos);
+        observers.forEach(FaultObserver::onFaultInjected);
         running.add(fault);
-        progress.accept(text(fault));
+        progress.accept(describe(fault));
     }
 
     /** If a pause is to begin just before another fault, it waits until that fault can begin too. */
     private boolean waitsForNext(Schedule.Step step) {
         return step.fault().kind() == FaultKind.PAUSE_APP
-                && due.stream()
+                && pendingSteps.stream()
                         .skip(1)
                         .limit(1)
                         .anyMatch(next -> next.at().equals(step.at()) && !canBegin(next.fault()));
@@ -173,96 +178,105 @@ public final class FaultLoop {
      * schedule allows the two to overlap. Other faults need only two Sentinels.
      */
     private boolean canBegin(Fault fault) {
-        int shard = fault.shard(observed.count());
+        int shard = fault.shard(observed.shardCount());
         ObservedShard observedShard = observed.shard(shard);
-        boolean lastCopy = observed.count() > 1 && fault.has(Trait.TAKES_PRIMARY);
-        boolean needsReplica = lastCopy || fault.row().target() == Target.REPLICA;
-        int needed = fault.has(Trait.TAKES_REPLICA_TOO) ? 2 : needsReplica ? 1 : 0;
-        if (observedShard.nodes(NodeLane.State.REPLICA).size() < needed) {
+        boolean takesClusterPrimary = observed.shardCount() > 1 && fault.has(Trait.DISRUPTS_PRIMARY);
+        boolean needsReplica = takesClusterPrimary || fault.definition().target() == Target.REPLICA;
+        int requiredReplicas = fault.has(Trait.INCLUDES_REPLICA) ? 2 : needsReplica ? 1 : 0;
+        if (observedShard.nodes(NodeLane.State.REPLICA).size() < requiredReplicas) {
             return false; // in the middle of a failover none may be in sync
         }
         List<Fault> others = running.stream().map(other -> other.run.fault()).toList();
+        // A companion fault removes no copy of the data, so it may overlap other faults.
         if (fault.has(Trait.COMPANION)) {
-            boolean sentinel = fault.row().target() == Target.SENTINEL;
+            boolean targetsSentinel = fault.definition().target() == Target.SENTINEL;
             return others.stream()
                     .noneMatch(other -> other.kind() == fault.kind()
-                            || (sentinel && other.row().target() == Target.SENTINEL));
+                            || (targetsSentinel && other.definition().target() == Target.SENTINEL));
         }
-        boolean bearable = others.stream()
-                .allMatch(other -> other.has(Trait.COMPANION) || Schedule.mayOverlap(fault, other, observed.count()));
-        return bearable && (running.isEmpty() ? poller.isWhole() : isReady(fault, shard));
+        boolean mayOverlapAll = others.stream()
+                .allMatch(other ->
+                        other.has(Trait.COMPANION) || Schedule.mayOverlap(fault, other, observed.shardCount()));
+        return mayOverlapAll && (running.isEmpty() ? poller.isHealthy() : isShardReady(fault, shard));
     }
 
     /** Slots also move while a primary is being replaced; every other fault needs one. */
-    private boolean isReady(Fault fault, int shard) {
+    private boolean isShardReady(Fault fault, int shard) {
         if (fault.kind() == FaultKind.MOVE_SLOTS) {
             return true;
         }
-        boolean struck = running.stream().anyMatch(other -> other.run.shard() == shard);
-        return struck ? observed.shard(shard).isPrimaryUp() : poller.isWhole(shard);
+        boolean hasActiveFault = running.stream().anyMatch(other -> other.run.shard() == shard);
+        return hasActiveFault ? observed.shard(shard).isPrimaryUp() : poller.isHealthy(shard);
     }
 
-    private void heal(Running fault, long now) {
+    private void heal(ActiveFault fault, long nowNanos) {
         fault.run.heal();
         // A checker relies on the end of a pause, and a server's restart in this tick may have delayed it.
-        fault.healed = Math.max(fault.isPause() ? context.clock().getAsLong() : now, fault.from + 1);
-        fault.callsUntilHealed = calls.getAsLong();
+        fault.healedNanos =
+                Math.max(fault.isApplicationPause() ? context.nanoClock().getAsLong() : nowNanos, fault.startNanos + 1);
+        fault.callCountAtHealing = callCount.getAsLong();
         Throwable failure = fault.run.failure();
         if (failure != null) {
-            giveUp(text(fault) + " failed: " + failure.getMessage());
+            abort(describe(fault) + " failed: " + failure.getMessage());
         }
     }
 
-    private void settle(long now) {
-        for (Iterator<Running> all = running.iterator(); all.hasNext(); ) {
-            Running fault = all.next();
-            if (isHealed(fault, now)) {
-                all.remove();
-                done.add(window(fault, context.clock().getAsLong())); // a restart may have delayed this tick
-                progress.accept("whole again after: " + text(fault));
+    private void settle(long nowNanos) {
+        for (Iterator<ActiveFault> iterator = running.iterator(); iterator.hasNext(); ) {
+            ActiveFault fault = iterator.next();
+            if (canSettle(fault, nowNanos)) {
+                iterator.remove();
+                settledWindows.add(
+                        window(fault, context.nanoClock().getAsLong())); // a restart may have delayed this tick
+                progress.accept("whole again after: " + describe(fault));
             }
         }
     }
 
-    private static FaultWindow window(Running fault, long settled) {
-        long healed = fault.healed < 0 ? settled : fault.healed;
+    private static FaultWindow window(ActiveFault fault, long settledNanos) {
+        long healedNanos = fault.healedNanos < 0 ? settledNanos : fault.healedNanos;
         return new FaultWindow(
-                fault.run.fault().kind(), fault.run.targetName(), fault.run.shard(), fault.from, healed, settled);
+                fault.run.fault().kind(),
+                fault.run.targetName(),
+                fault.run.shard(),
+                fault.startNanos,
+                healedNanos,
+                settledNanos);
     }
 
-    private static String text(Running fault) {
+    private static String describe(ActiveFault fault) {
         return fault.run.targetName() + " " + fault.run.fault().kind().what();
     }
 
-    private void giveUp(String why) {
-        if (problem == null) {
-            problem = why;
+    private void abort(String reason) {
+        if (failureReason == null) {
+            failureReason = reason;
         }
     }
 
     /** Whether every fault was injected, healed and settled, or the loop has given up. */
     public boolean isDone() {
-        return problem != null || (due.isEmpty() && running.isEmpty());
+        return failureReason != null || (pendingSteps.isEmpty() && running.isEmpty());
     }
 
-    void healAll(long now) {
-        for (Running fault : running) {
-            if (fault.healed < 0) {
-                heal(fault, now);
+    void healAll(long nowNanos) {
+        for (ActiveFault fault : running) {
+            if (fault.healedNanos < 0) {
+                heal(fault, nowNanos);
             }
         }
     }
 
     /** Why a fault could not be injected; null if all were. */
     @Nullable
-    public String problem() {
-        return problem;
+    public String failureReason() {
+        return failureReason;
     }
 
     /** The faults so far, in the order of their start. */
-    public List<FaultWindow> windows(long now) {
-        List<FaultWindow> all = new ArrayList<>(done);
-        running.forEach(fault -> all.add(window(fault, now)));
+    public List<FaultWindow> windows(long nowNanos) {
+        List<FaultWindow> all = new ArrayList<>(settledWindows);
+        running.forEach(fault -> all.add(window(fault, nowNanos)));
         all.sort((a, b) -> Long.compare(a.fromNanos(), b.fromNanos()));
         return all;
     }

@@ -12,34 +12,34 @@ import java.util.concurrent.CompletionException;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** One running fault, with the servers that it strikes. {@link FaultTable} says how it begins and is healed. */
+/** One injected fault of a drill, with the servers that it targets and the action that heals it. {@link FaultTable} defines the actions. */
 final class FaultRun {
 
     private final FaultContext context;
     private final Fault fault;
     private final int shard;
     private final ObservedShard observedShard;
-    private final int changesBefore;
+    private final int primaryChangesAtStart;
     private final List<LocalServer> servers = new ArrayList<>();
-    private volatile @Nullable String name;
-    private CompletableFuture<?> background = CompletableFuture.completedFuture(null);
-    private Runnable healing = () -> {};
+    private volatile @Nullable String customTargetName;
+    private CompletableFuture<?> backgroundTask = CompletableFuture.completedFuture(null);
+    private Runnable healAction = () -> {};
 
     private FaultRun(FaultContext context, Fault fault) {
         this.context = context;
         this.fault = fault;
-        this.shard = fault.shard(context.observed().count());
+        this.shard = fault.shard(context.observed().shardCount());
         this.observedShard = context.observed().shard(shard);
-        this.changesBefore = observedShard.changes().size();
+        this.primaryChangesAtStart = observedShard.changes().size();
     }
 
     /** Picks the servers, and injects the fault. */
-    static FaultRun begin(FaultContext context, Fault fault) {
+    static FaultRun inject(FaultContext context, Fault fault) {
         FaultRun run = new FaultRun(context, fault);
         if (run.pickServers()) {
-            run.healing = fault.row().action().begin(run);
+            run.healAction = fault.definition().action().inject(run);
         } else {
-            run.background =
+            run.backgroundTask =
                     CompletableFuture.failedFuture(new IllegalStateException("there was no server to do it to"));
         }
         return run;
@@ -48,13 +48,13 @@ final class FaultRun {
     /** Returns false if the fault needs a server, and there is none. */
     private boolean pickServers() {
         List<LocalServer> replicas = replicas();
-        boolean found = switch (fault.row().target()) {
-            case PRIMARY -> pick(context.named(List.of(String.valueOf(observedShard.primary()))));
+        boolean found = switch (fault.definition().target()) {
+            case PRIMARY -> pick(context.nodesNamed(List.of(String.valueOf(observedShard.primary()))));
             case REPLICA -> pick(replicas);
             case SENTINEL -> pick(deployment().sentinels());
             case NEW_REPLICA, SLOTS, APPLICATION -> true;
         };
-        if (found && fault.has(Trait.TAKES_REPLICA_TOO)) {
+        if (found && fault.has(Trait.INCLUDES_REPLICA)) {
             pick(replicas);
         }
         return found;
@@ -64,7 +64,7 @@ final class FaultRun {
         if (candidates.isEmpty()) {
             return false;
         }
-        servers.add(candidates.get(fault.choice(context.observed().count(), candidates.size())));
+        servers.add(candidates.get(fault.targetIndex(context.observed().shardCount(), candidates.size())));
         return true;
     }
 
@@ -84,12 +84,12 @@ final class FaultRun {
         return shard;
     }
 
-    /** The server that the fault strikes. */
+    /** The target server. */
     LocalServer server() {
         return servers.get(0);
     }
 
-    /** That server, and the replica that some faults strike together with it. */
+    /** The target server, and the replica that some faults affect together with it. */
     List<LocalServer> servers() {
         return servers;
     }
@@ -99,12 +99,12 @@ final class FaultRun {
         return context.primary(shard);
     }
 
-    /** The replicas of the shard that are in step now. */
+    /** The replicas of the shard that are in sync now. */
     List<LocalServer> replicas() {
-        return context.named(observedShard.nodes(NodeLane.State.REPLICA));
+        return context.nodesNamed(observedShard.nodes(NodeLane.State.REPLICA));
     }
 
-    /** The data nodes of the struck server's shard besides that server, in any state. */
+    /** The other data nodes of the target server's shard, in any state. */
     List<LocalServer> otherNodes() {
         ObservedShards observed = context.observed();
         return deployment().dataNodes().stream()
@@ -113,48 +113,48 @@ final class FaultRun {
                 .toList();
     }
 
-    /** Says for the report what the fault strikes, if that is not just the picked server. */
-    void name(String target) {
-        name = target;
+    /** Sets the name of the fault's target in the report, if that is not just the picked server. */
+    void setTargetName(String target) {
+        customTargetName = target;
     }
 
-    /** Runs slow work on its own thread, so that it does not hold up other faults. Returns a healing that does nothing. */
+    /** Runs slow work on its own thread, so that it does not delay other faults. Returns a no-op heal action. */
     Runnable inBackground(Runnable work) {
-        background = CompletableFuture.runAsync(work, task -> Daemons.start("drill-fault", task));
+        backgroundTask = CompletableFuture.runAsync(work, task -> Daemons.start("drill-fault", task));
         return () -> {};
     }
 
     /** Whether the shard has changed its primary since the fault began. */
     boolean hasFailedOver() {
-        return observedShard.changes().size() > changesBefore;
+        return observedShard.changes().size() > primaryChangesAtStart;
     }
 
     /** Whether the fault has had its effect, and so may be healed. */
     boolean mayHeal() {
-        return background.isDone() && (!fault.has(Trait.AWAITS_FAILOVER) || hasFailedOver());
+        return backgroundTask.isDone() && (!fault.has(Trait.AWAITS_FAILOVER) || hasFailedOver());
     }
 
     void heal() {
-        healing.run();
+        healAction.run();
     }
 
     /** Why a fault that ends by itself has failed; null if it has not failed. */
     @Nullable
     Throwable failure() {
-        if (!background.isCompletedExceptionally()) {
+        if (!backgroundTask.isCompletedExceptionally()) {
             return null;
         }
-        Throwable failure = background.handle((nothing, e) -> e).join();
+        Throwable failure = backgroundTask.handle((nothing, e) -> e).join();
         return failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
     }
 
     String targetName() {
         ObservedShards observed = context.observed();
-        if (name != null || servers.isEmpty()) {
-            return observed.label(Objects.requireNonNullElse(name, "a replica"));
+        if (customTargetName != null || servers.isEmpty()) {
+            return observed.label(Objects.requireNonNullElse(customTargetName, "a replica"));
         }
-        long late = fault.delay().toMillis();
+        long delayMillis = fault.delay().toMillis();
         return servers.stream().map(server -> observed.label(server.name())).collect(Collectors.joining(" and "))
-                + (late == 0 ? "" : " (" + late + " ms)");
+                + (delayMillis == 0 ? "" : " (" + delayMillis + " ms)");
     }
 }

@@ -1,7 +1,7 @@
 package dev.lockstep.drill.internal.faults;
 
-import static dev.lockstep.drill.internal.faults.Lasting.NO_TIME;
-import static dev.lockstep.drill.internal.faults.Lasting.millis;
+import static dev.lockstep.drill.internal.faults.DurationRange.NO_TIME;
+import static dev.lockstep.drill.internal.faults.DurationRange.millis;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.drill.DrillSettings;
@@ -17,23 +17,23 @@ import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * One row for each {@link FaultKind}: what it strikes, for how long, how it begins and is healed, and its traits.
+ * Defines each {@link FaultKind} of a drill: its target, its duration, how it is injected and healed, and its traits.
  *
  * <p>To add a fault, give it a constant at the end of {@code FaultKind}, and a row in {@link #of}. No other source file changes:
  *
  * <ul>
- *   <li>{@code --faults} takes its id, and the reports take its texts.
+ *   <li>{@code --faults} accepts its id, and the reports use its texts.
  *   <li>The default faults are fixed lists, so it is not among them, and every seed keeps its schedule.
  *   <li>It joins {@code --faults all} and the database drill, unless it is {@link Trait#CLIENT_DRILL_ONLY}.
- *   <li>Schedules and checkers know it only by its traits. Give it each one whose sentence is true of it. Without any, only a
- *       companion or a move of slots overlaps it in its shard.
+ *   <li>Schedules and checkers know it only by its traits, so give it each one that applies. Without any, only a {@link Trait#COMPANION}
+ *       fault or a slot move overlaps it in its shard.
  * </ul>
  */
 public final class FaultTable {
 
     /**
-     * What a fault strikes, in a shard that the schedule draws. For the first three, the drill picks one such server before the fault
-     * begins; if there is none, it reports that the fault could not be made. A fault of several replicas takes {@link #REPLICA} too,
+     * The target of a fault, in a shard that the schedule draws. For the first three, the drill picks one such server before the fault
+     * begins; if there is none, it reports that the fault could not be injected. A fault of several replicas also uses {@link #REPLICA},
      * and finds them in {@code run.replicas()}.
      */
     enum Target {
@@ -48,12 +48,12 @@ public final class FaultTable {
         APPLICATION
     }
 
-    /** What schedules and checkers must know of a fault. */
+    /** A property of a fault that schedules and checkers depend on. */
     public enum Trait {
         /** The shard needs a new primary, or its primary restarts. */
-        TAKES_PRIMARY,
-        /** A replica of the same shard is struck together with the primary. */
-        TAKES_REPLICA_TOO,
+        DISRUPTS_PRIMARY,
+        /** A replica of the same shard is affected together with the primary. */
+        INCLUDES_REPLICA,
         /** The fault is healed only after another node has become primary. */
         AWAITS_FAILOVER,
         /** The primary is replaced, but keeps running. */
@@ -61,7 +61,7 @@ public final class FaultTable {
         /** At most the primary is down or out of reach, and every replica gets what it sent. A write that one confirmed must survive. */
         SPARES_REPLICAS,
         /** The shard may lose even the writes that all its replicas had confirmed. */
-        EXCUSES_LOSS,
+        MAY_LOSE_CONFIRMED_WRITES,
         /** Servers cannot reach each other. No slots move meanwhile, and no companion slows a link. */
         PARTITION,
         /** The fault would hold up a move of slots, so none runs beside it. */
@@ -70,8 +70,8 @@ public final class FaultTable {
         SLOWS_LINK,
         /** The fault removes no copy of the data, so it may overlap any other. */
         COMPANION,
-        /** The schedule lays no other fault of a server over this one, because it adds or removes a node, or empties a shard. */
-        ALONE,
+        /** No other server fault may overlap this one, because it adds or removes a node, or empties a shard. */
+        EXCLUSIVE,
         /** Only a cluster can have the fault. */
         CLUSTER_ONLY,
         /** Only the client's drill takes the fault, and {@link FaultKind#all} leaves it out. */
@@ -81,55 +81,57 @@ public final class FaultTable {
     /** How a fault begins and is healed. */
     interface Action {
         /**
-         * Begins the fault, and returns what heals it. This runs on the drill's own thread, so give slow work to {@code
-         * run.inBackground}. That returns the healing of a fault that ends by itself.
+         * Injects the fault, and returns the action that heals it. This runs on the drill's own thread, so pass slow work to
+         * {@code run.inBackground}, which returns the no-op heal action of a fault that ends by itself.
          *
-         * <p>The run offers these:
+         * <p>The run offers:
          *
          * <ul>
-         *   <li>{@code server()}: the picked {@link LocalServer}. With {@link Trait#TAKES_REPLICA_TOO}, {@code servers()} has both.
-         *   <li>{@code primary()} of the shard, its {@code replicas()} that are in step at the call, and all its {@code otherNodes()}.
-         *   <li>{@code deployment()}, which has the links.
-         *   <li>{@code name(text)}: any text by which the report shall name what was struck, instead of the picked server.
+         *   <li>{@code server()}: the picked {@link LocalServer}. With {@link Trait#INCLUDES_REPLICA}, {@code servers()} has both.
+         *   <li>The shard's {@code primary()}, its {@code replicas()} that are currently in sync, and all its {@code otherNodes()}.
+         *   <li>{@code deployment()}, which has the network links.
+         *   <li>{@code setTargetName(text)}: the target's name in the report, instead of the picked server's.
          * </ul>
          */
-        Runnable begin(FaultRun run);
+        Runnable inject(FaultRun run);
     }
 
     /**
-     * @param inShort the fault in two or three words, for a reader who knows only primaries and replicas
-     * @param lasting the range from which the schedule draws the time until the healing; {@code NO_TIME} if it ends by itself
+     * The definition of one fault.
+     *
+     * @param shortName the fault in two or three words, for a reader who knows only primaries and replicas
+     * @param durationRange the range from which the schedule draws the time until healing; {@code NO_TIME} if the fault ends by itself
      */
-    public record Row(String inShort, Target target, Lasting lasting, Action action, Set<Trait> traits) {
+    public record Row(String shortName, Target target, DurationRange durationRange, Action action, Set<Trait> traits) {
 
-        private Row with(Trait... all) {
-            return new Row(inShort, target, lasting, action, Set.of(all));
+        private Row with(Trait... newTraits) {
+            return new Row(shortName, target, durationRange, action, Set.of(newTraits));
         }
 
         public boolean has(Trait trait) {
             return traits.contains(trait);
         }
 
-        public boolean fits(DrillSettings.Topology topology) {
+        public boolean appliesTo(DrillSettings.Topology topology) {
             return switch (topology) {
                 case SENTINEL -> !has(Trait.CLUSTER_ONLY);
-                // A cluster's shard has one replica. If that is struck too, no node can take over.
-                case CLUSTER -> target != Target.SENTINEL && !has(Trait.TAKES_REPLICA_TOO);
+                // A cluster's shard has one replica. If that fails too, no node can take over.
+                case CLUSTER -> target != Target.SENTINEL && !has(Trait.INCLUDES_REPLICA);
                 // The Sentinels stand for a service's own machinery, which no client sees.
                 case ENDPOINT -> !has(Trait.CLUSTER_ONLY) && target != Target.SENTINEL;
             };
         }
     }
 
-    private static final Lasting SECONDS = millis(1_000, 4_000);
-    private static final long POLL_NANOS = 20_000_000;
+    private static final DurationRange FEW_SECONDS = millis(1_000, 4_000);
+    private static final long POLL_INTERVAL_NANOS = 20_000_000;
     private static final int PROMOTION_POLLS_PER_TRY = 300;
-    private static final int PROMOTION_POLLS = 1_500;
-    private static final long LOST_NANOS = 300_000_000;
+    private static final int MAX_PROMOTION_POLLS = 1_500;
+    private static final long LOSS_WINDOW_NANOS = 300_000_000;
 
     private static final int LOSS_STEPS = 30;
-    private static final int SWITCHOVER_TRIES = 40;
-    private static final long SWITCHOVER_PAUSE_NANOS = 500_000_000;
+    private static final int MAX_SWITCHOVER_ATTEMPTS = 40;
+    private static final long SWITCHOVER_RETRY_DELAY_NANOS = 500_000_000;
 
     private FaultTable() {}
 
@@ -137,11 +139,11 @@ public final class FaultTable {
         return switch (kind) {
             case KILL_PRIMARY ->
                 row("primary killed", Target.PRIMARY, millis(2_000, 5_000), FaultTable::kill)
-                        .with(Trait.TAKES_PRIMARY, Trait.AWAITS_FAILOVER, Trait.SPARES_REPLICAS);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.AWAITS_FAILOVER, Trait.SPARES_REPLICAS);
             case FREEZE_PRIMARY ->
                 row("primary frozen", Target.PRIMARY, millis(3_500, 6_500), FaultTable::freeze)
                         .with(
-                                Trait.TAKES_PRIMARY,
+                                Trait.DISRUPTS_PRIMARY,
                                 Trait.AWAITS_FAILOVER,
                                 Trait.SPARES_REPLICAS,
                                 Trait.OLD_PRIMARY_LIVES);
@@ -150,67 +152,71 @@ public final class FaultTable {
                         .with(Trait.SPARES_REPLICAS);
             case RESTART_PRIMARY ->
                 row("primary restarted", Target.PRIMARY, NO_TIME, FaultTable::restart)
-                        .with(Trait.TAKES_PRIMARY, Trait.SPARES_REPLICAS);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.SPARES_REPLICAS);
             case EMPTY_PRIMARY ->
                 row("primary loses its data", Target.PRIMARY, NO_TIME, FaultTable::restartEmpty)
-                        .with(Trait.TAKES_PRIMARY, Trait.ALONE, Trait.EXCUSES_LOSS);
-            case KILL_REPLICA -> row("replica killed", Target.REPLICA, SECONDS, FaultTable::kill);
-            case PAUSE_REPLICA -> row("replica frozen", Target.REPLICA, SECONDS, FaultTable::freeze);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.EXCLUSIVE, Trait.MAY_LOSE_CONFIRMED_WRITES);
+            case KILL_REPLICA -> row("replica killed", Target.REPLICA, FEW_SECONDS, FaultTable::kill);
+            case PAUSE_REPLICA -> row("replica frozen", Target.REPLICA, FEW_SECONDS, FaultTable::freeze);
             case EMPTY_REPLICA -> row("replica loses its data", Target.REPLICA, NO_TIME, FaultTable::restartEmpty);
             case ADD_REPLICA ->
                 row("replica added", Target.NEW_REPLICA, NO_TIME, FaultTable::addReplica)
-                        .with(Trait.ALONE);
+                        .with(Trait.EXCLUSIVE);
             case REMOVE_REPLICA ->
-                row("replica removed", Target.REPLICA, SECONDS, FaultTable::replaceReplica)
-                        .with(Trait.ALONE);
+                row("replica removed", Target.REPLICA, FEW_SECONDS, FaultTable::replaceReplica)
+                        .with(Trait.EXCLUSIVE);
             case KILL_SENTINEL ->
-                row("sentinel killed", Target.SENTINEL, SECONDS, FaultTable::kill)
+                row("sentinel killed", Target.SENTINEL, FEW_SECONDS, FaultTable::kill)
                         .with(Trait.SPARES_REPLICAS, Trait.COMPANION);
             case PAUSE_SENTINEL ->
-                row("sentinel frozen", Target.SENTINEL, SECONDS, FaultTable::freeze)
+                row("sentinel frozen", Target.SENTINEL, FEW_SECONDS, FaultTable::freeze)
                         .with(Trait.SPARES_REPLICAS, Trait.COMPANION);
             case CUT_APP_PRIMARY ->
-                row("primary unreachable", Target.PRIMARY, SECONDS, FaultTable::cutClients)
+                row("primary unreachable", Target.PRIMARY, FEW_SECONDS, FaultTable::cutClients)
                         .with(Trait.SPARES_REPLICAS, Trait.BLOCKS_MOVES);
             case CUT_APP_REPLICA ->
-                row("replica unreachable", Target.REPLICA, SECONDS, FaultTable::cutClients)
+                row("replica unreachable", Target.REPLICA, FEW_SECONDS, FaultTable::cutClients)
                         .with(Trait.SPARES_REPLICAS, Trait.COMPANION);
-            case CUT_PRIMARY_REPLICA -> row("replica cut off", Target.REPLICA, SECONDS, FaultTable::cutReplication);
+            case CUT_PRIMARY_REPLICA -> row("replica cut off", Target.REPLICA, FEW_SECONDS, FaultTable::cutReplication);
             case SLOW_APP_PRIMARY ->
-                row("primary slow", Target.PRIMARY, SECONDS, FaultTable::slowClients)
+                row("primary slow", Target.PRIMARY, FEW_SECONDS, FaultTable::slowClients)
                         .with(Trait.SPARES_REPLICAS, Trait.SLOWS_LINK, Trait.BLOCKS_MOVES);
             case SLOW_PRIMARY_REPLICA ->
-                row("replica behind", Target.REPLICA, SECONDS, FaultTable::slowReplication)
+                row("replica behind", Target.REPLICA, FEW_SECONDS, FaultTable::slowReplication)
                         .with(Trait.SPARES_REPLICAS, Trait.SLOWS_LINK, Trait.COMPANION);
             case ISOLATE_PRIMARY ->
                 row("primary cut off", Target.PRIMARY, millis(3_500, 6_500), FaultTable::isolate)
-                        .with(Trait.TAKES_PRIMARY, Trait.AWAITS_FAILOVER, Trait.SPARES_REPLICAS, Trait.PARTITION);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.AWAITS_FAILOVER, Trait.SPARES_REPLICAS, Trait.PARTITION);
             case ISOLATE_PRIMARY_AND_REPLICA ->
                 row("primary and replica cut off", Target.PRIMARY, millis(3_500, 6_500), FaultTable::isolate)
-                        .with(Trait.TAKES_PRIMARY, Trait.AWAITS_FAILOVER, Trait.TAKES_REPLICA_TOO, Trait.PARTITION);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.AWAITS_FAILOVER, Trait.INCLUDES_REPLICA, Trait.PARTITION);
             case KILL_PRIMARY_AND_REPLICA ->
                 row("primary and replica killed", Target.PRIMARY, millis(2_000, 5_000), FaultTable::kill)
-                        .with(Trait.TAKES_PRIMARY, Trait.AWAITS_FAILOVER, Trait.TAKES_REPLICA_TOO);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.AWAITS_FAILOVER, Trait.INCLUDES_REPLICA);
             case SWITCHOVER ->
                 row("planned switchover", Target.REPLICA, NO_TIME, run -> run.inBackground(() -> switchOver(run)))
-                        .with(Trait.TAKES_PRIMARY, Trait.SPARES_REPLICAS, Trait.OLD_PRIMARY_LIVES);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.SPARES_REPLICAS, Trait.OLD_PRIMARY_LIVES);
             case PROMOTE_REPLICA ->
                 row("replica promoted", Target.REPLICA, NO_TIME, run -> run.inBackground(() -> promote(run)))
-                        .with(Trait.TAKES_PRIMARY, Trait.SPARES_REPLICAS, Trait.OLD_PRIMARY_LIVES, Trait.CLUSTER_ONLY);
+                        .with(
+                                Trait.DISRUPTS_PRIMARY,
+                                Trait.SPARES_REPLICAS,
+                                Trait.OLD_PRIMARY_LIVES,
+                                Trait.CLUSTER_ONLY);
             case MOVE_SLOTS ->
                 row("slots moved", Target.SLOTS, NO_TIME, FaultTable::moveSlots).with(Trait.CLUSTER_ONLY);
             case SWALLOW_APP_PRIMARY ->
-                row("connections silent", Target.PRIMARY, SECONDS, FaultTable::holdClients)
+                row("connections silent", Target.PRIMARY, FEW_SECONDS, FaultTable::holdClients)
                         .with(Trait.SPARES_REPLICAS);
             case LOSE_WRITES ->
                 row("writes lost", Target.PRIMARY, millis(2_000, 5_000), FaultTable::loseWrites)
-                        .with(Trait.TAKES_PRIMARY, Trait.AWAITS_FAILOVER);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.AWAITS_FAILOVER);
             case GUARDED_EMPTY_PRIMARY ->
                 row("primary loses its data", Target.PRIMARY, NO_TIME, FaultTable::restartGuarded)
-                        .with(Trait.TAKES_PRIMARY, Trait.SPARES_REPLICAS, Trait.ALONE, Trait.CLIENT_DRILL_ONLY);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.SPARES_REPLICAS, Trait.EXCLUSIVE, Trait.CLIENT_DRILL_ONLY);
             case UNGUARDED_EMPTY_PRIMARY ->
                 row("primary loses its data", Target.PRIMARY, NO_TIME, FaultTable::restartEmpty)
-                        .with(Trait.TAKES_PRIMARY, Trait.ALONE, Trait.CLIENT_DRILL_ONLY);
+                        .with(Trait.DISRUPTS_PRIMARY, Trait.EXCLUSIVE, Trait.CLIENT_DRILL_ONLY);
             // Some pauses outlast the usual timeout of a call.
             case PAUSE_APP ->
                 row("application frozen", Target.APPLICATION, millis(1_000, 8_000), FaultTable::freezeApplication)
@@ -218,8 +224,8 @@ public final class FaultTable {
         };
     }
 
-    private static Row row(String inShort, Target target, Lasting lasting, Action action) {
-        return new Row(inShort, target, lasting, action, Set.of());
+    private static Row row(String shortName, Target target, DurationRange durationRange, Action action) {
+        return new Row(shortName, target, durationRange, action, Set.of());
     }
 
     private static Runnable kill(FaultRun run) {
@@ -235,7 +241,7 @@ public final class FaultTable {
     private static Runnable freezeApplication(FaultRun run) {
         LocalProcess application =
                 Objects.requireNonNull(run.context().application(), "the application has no process of its own");
-        run.name("the application");
+        run.setTargetName("the application");
         application.pause();
         return application::resume;
     }
@@ -254,8 +260,8 @@ public final class FaultTable {
     }
 
     private static Runnable addReplica(FaultRun run) {
-        return run.inBackground(
-                () -> run.name(run.deployment().addReplica(run.primary()).name()));
+        return run.inBackground(() ->
+                run.setTargetName(run.deployment().addReplica(run.primary()).name()));
     }
 
     private static Runnable replaceReplica(FaultRun run) {
@@ -267,7 +273,7 @@ public final class FaultTable {
 
     private static Runnable moveSlots(FaultRun run) {
         SlotMover mover = new SlotMover(run.context(), run.fault());
-        run.name(mover.name());
+        run.setTargetName(mover.name());
         return run.inBackground(mover::run);
     }
 
@@ -317,7 +323,7 @@ public final class FaultTable {
             linksToReplicas(run).forEach(Link::cut);
             // In steps, so that one pause of this JVM, in which no client writes, does not use up the time.
             for (int step = 0; step < LOSS_STEPS; step++) {
-                LockSupport.parkNanos(LOST_NANOS / LOSS_STEPS);
+                LockSupport.parkNanos(LOSS_WINDOW_NANOS / LOSS_STEPS);
             }
             run.server().kill();
         });
@@ -336,29 +342,29 @@ public final class FaultTable {
     /** CLUSTER FAILOVER pauses the primary until the replica has caught up. If that takes too long, it must be sent again. */
     private static void promote(FaultRun run) {
         for (int polls = 0; !run.hasFailedOver(); polls++) {
-            if (polls == PROMOTION_POLLS) {
+            if (polls == MAX_PROMOTION_POLLS) {
                 throw new IllegalStateException("it was not promoted within 30 s");
             }
             if (polls % PROMOTION_POLLS_PER_TRY == 0) {
                 run.server().command("CLUSTER", "FAILOVER");
             }
-            LockSupport.parkNanos(POLL_NANOS);
+            LockSupport.parkNanos(POLL_INTERVAL_NANOS);
         }
     }
 
     /** Retries as an operator would, while the switchover is refused because the deployment is not ready. */
     private static void switchOver(FaultRun run) {
         LocalServer replica = run.server();
-        try (Lockstep cache = Lockstep.connect(run.deployment().uri())) {
-            for (int tries = 1; ; tries++) {
+        try (Lockstep client = Lockstep.connect(run.deployment().uri())) {
+            for (int attempt = 1; ; attempt++) {
                 try {
-                    cache.switchover(replica.host() + ":" + replica.port());
+                    client.switchover(replica.host() + ":" + replica.port());
                     return;
                 } catch (SwitchoverException e) {
-                    if (e.changed() || tries == SWITCHOVER_TRIES) {
+                    if (e.changed() || attempt == MAX_SWITCHOVER_ATTEMPTS) {
                         throw e;
                     }
-                    LockSupport.parkNanos(SWITCHOVER_PAUSE_NANOS);
+                    LockSupport.parkNanos(SWITCHOVER_RETRY_DELAY_NANOS);
                 }
             }
         }

@@ -1,7 +1,7 @@
 package dev.lockstep.drill.internal.faults;
 
 import dev.lockstep.drill.DrillEndpoint;
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.local.EndpointKind;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.ClientOptions;
@@ -32,42 +32,45 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Plain Lettuce's connections to a drilled deployment, as its documentation advises for it.
+ * Plain Lettuce connections to a drill's deployment, configured as Lettuce's documentation advises for the topology.
  *
- * @param primary calls the primaries
+ * @param primary sends commands to the primaries
  * @param replicas reads from replicas where it can
- * @param settings the settings that are not defaults, one line each
+ * @param settings the non-default settings, one line each
+ * @param closeAction closes the connections and shuts down the client
  */
 public record LettuceConnections(
         RedisClusterCommands<String, String> primary,
         RedisClusterCommands<String, String> replicas,
         List<String> settings,
-        Runnable end) {
+        Runnable closeAction) {
 
-    private static final String CLUSTER = "redis-cluster:";
+    private static final String CLUSTER_SCHEME = "redis-cluster:";
     private static final String TWO_CONNECTIONS =
             "one connection with ReadFrom.MASTER and one with ReadFrom.REPLICA_PREFERRED";
-    private static final Duration REFRESH = Duration.ofSeconds(5);
-    private static final int ATTEMPTS = 10;
+    private static final Duration TOPOLOGY_REFRESH_PERIOD = Duration.ofSeconds(5);
+    private static final int MAX_CONNECT_ATTEMPTS = 10;
 
     /**
      * @param timeout of each call
      * @param resources are shut down together with the connections, and also if connecting fails
      */
     public static LettuceConnections open(String uri, Duration timeout, ClientResources resources) {
-        return uri.startsWith(CLUSTER) ? cluster(uri, timeout, resources) : sentinel(uri, timeout, resources);
+        return uri.startsWith(CLUSTER_SCHEME)
+                ? openCluster(uri, timeout, resources)
+                : openSentinel(uri, timeout, resources);
     }
 
     /** As {@link #open}, for one address, or for two of which the second leads to replicas. */
-    public static LettuceConnections behind(
+    public static LettuceConnections openThroughEndpoint(
             DrillEndpoint endpoint, List<String> addresses, Duration timeout, ClientResources resources) {
         RedisClient client = RedisClient.create(resources);
-        Runnable end = () -> shutdown(client, resources);
+        Runnable closeAction = () -> shutdown(client, resources);
         try {
             List<RedisURI> uris = addresses.stream().map(RedisURI::create).toList();
             uris.forEach(uri -> uri.setTimeout(timeout));
             ClientOptions.Builder options = ClientOptions.builder().timeoutOptions(TimeoutOptions.enabled(timeout));
-            List<String> settings = settings(timeout, "RedisClient, one connection to each address");
+            List<String> settings = describeSettings(timeout, "RedisClient, one connection to each address");
             if (EndpointModel.of(endpoint.id()).kind() == EndpointKind.TWEMPROXY) {
                 options.protocolVersion(ProtocolVersion.RESP2)
                         .maintNotificationsConfig(MaintNotificationsConfig.disabled());
@@ -76,12 +79,13 @@ public record LettuceConnections(
                 settings.add("RESP2 and no greeting with CLIENT, at which the proxy would close the connection");
             }
             client.setOptions(options.build());
-            List<RedisCommands<String, String>> each = uris.stream()
-                    .map(uri -> connected(() -> client.connect(uri)).sync())
+            List<RedisCommands<String, String>> connections = uris.stream()
+                    .map(uri -> connectWithRetries(() -> client.connect(uri)).sync())
                     .toList();
-            return new LettuceConnections(each.get(0), each.get(each.size() - 1), settings, end);
+            return new LettuceConnections(
+                    connections.get(0), connections.get(connections.size() - 1), settings, closeAction);
         } catch (RuntimeException e) {
-            end.run();
+            closeAction.run();
             throw e;
         }
     }
@@ -90,14 +94,14 @@ public record LettuceConnections(
     public static LettuceConnections primaryOnly(String address, Duration timeout, ClientResources resources) {
         RedisURI uri = RedisURI.create(address);
         uri.setTimeout(timeout);
-        RedisClient client = client(timeout, resources);
+        RedisClient client = createClient(timeout, resources);
         try {
             RedisCommands<String, String> primary =
-                    connected(() -> client.connect(uri)).sync();
+                    connectWithRetries(() -> client.connect(uri)).sync();
             return new LettuceConnections(
                     primary,
                     primary,
-                    settings(timeout, "RedisClient.connect, one connection"),
+                    describeSettings(timeout, "RedisClient.connect, one connection"),
                     () -> shutdown(client, resources));
         } catch (RuntimeException e) {
             shutdown(client, resources);
@@ -105,7 +109,7 @@ public record LettuceConnections(
         }
     }
 
-    private static RedisClient client(Duration timeout, ClientResources resources) {
+    private static RedisClient createClient(Duration timeout, ClientResources resources) {
         RedisClient client = RedisClient.create(resources);
         client.setOptions(ClientOptions.builder()
                 .timeoutOptions(TimeoutOptions.enabled(timeout))
@@ -113,18 +117,18 @@ public record LettuceConnections(
         return client;
     }
 
-    private static LettuceConnections sentinel(String address, Duration timeout, ClientResources resources) {
+    private static LettuceConnections openSentinel(String address, Duration timeout, ClientResources resources) {
         RedisURI uri = RedisURI.create(address);
         uri.setTimeout(timeout);
-        RedisClient client = client(timeout, resources);
+        RedisClient client = createClient(timeout, resources);
         try {
             StatefulRedisMasterReplicaConnection<String, String> primary =
-                    connected(() -> MasterReplica.connect(client, StringCodec.UTF8, uri));
+                    connectWithRetries(() -> MasterReplica.connect(client, StringCodec.UTF8, uri));
             primary.setReadFrom(ReadFrom.MASTER);
             StatefulRedisMasterReplicaConnection<String, String> replicas =
-                    connected(() -> MasterReplica.connect(client, StringCodec.UTF8, uri));
+                    connectWithRetries(() -> MasterReplica.connect(client, StringCodec.UTF8, uri));
             replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
-            List<String> settings = settings(primary.getTimeout(), "MasterReplica.connect, " + TWO_CONNECTIONS);
+            List<String> settings = describeSettings(primary.getTimeout(), "MasterReplica.connect, " + TWO_CONNECTIONS);
             return new LettuceConnections(
                     primary.sync(), replicas.sync(), settings, () -> shutdown(client, resources, primary, replicas));
         } catch (RuntimeException e) {
@@ -133,25 +137,28 @@ public record LettuceConnections(
         }
     }
 
-    private static LettuceConnections cluster(String address, Duration timeout, ClientResources resources) {
-        List<RedisURI> uris = RedisClusterURIUtil.toRedisURIs(URI.create(address.replaceFirst(CLUSTER, "redis:")));
+    private static LettuceConnections openCluster(String address, Duration timeout, ClientResources resources) {
+        List<RedisURI> uris =
+                RedisClusterURIUtil.toRedisURIs(URI.create(address.replaceFirst(CLUSTER_SCHEME, "redis:")));
         uris.forEach(uri -> uri.setTimeout(timeout));
         RedisClusterClient client = RedisClusterClient.create(resources, uris);
         client.setOptions(ClusterClientOptions.builder()
                 .timeoutOptions(TimeoutOptions.enabled(timeout))
                 .topologyRefreshOptions(ClusterTopologyRefreshOptions.builder()
-                        .enablePeriodicRefresh(REFRESH)
+                        .enablePeriodicRefresh(TOPOLOGY_REFRESH_PERIOD)
                         .build())
                 .build());
         try {
-            StatefulRedisClusterConnection<String, String> primary = connected(() -> client.connect(StringCodec.UTF8));
+            StatefulRedisClusterConnection<String, String> primary =
+                    connectWithRetries(() -> client.connect(StringCodec.UTF8));
             primary.setReadFrom(ReadFrom.MASTER);
-            StatefulRedisClusterConnection<String, String> replicas = connected(() -> client.connect(StringCodec.UTF8));
+            StatefulRedisClusterConnection<String, String> replicas =
+                    connectWithRetries(() -> client.connect(StringCodec.UTF8));
             replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
-            List<String> settings = settings(
+            List<String> settings = describeSettings(
                     primary.getTimeout(),
                     "RedisClusterClient, " + TWO_CONNECTIONS,
-                    "topology refresh every " + Words.duration(REFRESH)
+                    "topology refresh every " + Formats.duration(TOPOLOGY_REFRESH_PERIOD)
                             + " and by every adaptive trigger (its default)");
             return new LettuceConnections(
                     primary.sync(), replicas.sync(), settings, () -> shutdown(client, resources, primary, replicas));
@@ -162,21 +169,21 @@ public record LettuceConnections(
     }
 
     /** Lettuce gives a handshake only the timeout of a call, which a cold JVM on a busy machine can exceed. */
-    private static <C> C connected(Supplier<C> connect) {
+    private static <C> C connectWithRetries(Supplier<C> connect) {
         for (int attempt = 1; ; attempt++) {
             try {
                 return connect.get();
             } catch (RedisException e) {
-                if (attempt == ATTEMPTS || Thread.currentThread().isInterrupted()) {
+                if (attempt == MAX_CONNECT_ATTEMPTS || Thread.currentThread().isInterrupted()) {
                     throw e;
                 }
             }
         }
     }
 
-    private static List<String> settings(Duration timeout, String... first) {
+    private static List<String> describeSettings(Duration timeout, String... first) {
         List<String> settings = new ArrayList<>(List.of(first));
-        settings.add("timeout " + Words.duration(timeout));
+        settings.add("timeout " + Formats.duration(timeout));
         settings.add("TimeoutOptions.enabled");
         return settings;
     }

@@ -5,11 +5,11 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What the drill knows of the nodes at one moment, as far as the records of a client need it.
+ * A snapshot of which nodes are primaries and which shard each node belongs to, used to classify a client's calls in a drill.
  *
- * @param shards how many there are
- * @param primaryPorts the port of each shard's present or last primary
- * @param shardOfId the number of each node's shard, by the id that the node has in a cluster
+ * @param shards the number of shards
+ * @param primaryPorts the port of each shard's current or last primary
+ * @param shardOfId the index of each node's shard, by cluster node ID
  */
 public record NodeRoles(int shards, Set<Integer> primaryPorts, Map<String, Integer> shardOfId) implements Serializable {
 

@@ -10,29 +10,29 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the drill itself observed of one shard's data nodes: the states of each node, and the changes of primary.
+ * The drill's own record of one shard's data nodes: the states of each node over time, and the changes of primary.
  *
- * <p>{@link ServerPoller} reports the replies and silences of the nodes to this class, which reads no clock. Thread-safe.
+ * <p>{@link ServerPoller} passes in the result of each {@code INFO replication} poll; this class reads no clock. Thread-safe.
  */
 final class ObservedShard {
     private static final class NodeStates {
         final List<NodeLane.Span> spans = new ArrayList<>();
         NodeLane.State state = NodeLane.State.DOWN;
-        long since;
+        long sinceNanos;
 
         @Nullable
         ReplicationInfo info;
 
-        /** When it was last asked and known not to be primary of its present history. */
-        long before;
+        /** The start of the last poll that found it a replica or the current primary. A later promotion happened after this time. */
+        long lastPolledNanos;
 
-        void become(NodeLane.State next, long at) {
+        void transitionTo(NodeLane.State next, long atNanos) {
             if (next != state) {
-                if (at > since) {
-                    spans.add(new NodeLane.Span(state, since, at));
+                if (atNanos > sinceNanos) {
+                    spans.add(new NodeLane.Span(state, sinceNanos, atNanos));
                 }
                 state = next;
-                since = Math.max(since, at);
+                sinceNanos = Math.max(sinceNanos, atNanos);
             }
         }
     }
@@ -44,7 +44,7 @@ final class ObservedShard {
     @Nullable
     private String primary;
 
-    private String history = "";
+    private String replicationId = "";
 
     ObservedShard(int shard) {
         this.shard = shard;
@@ -54,52 +54,52 @@ final class ObservedShard {
         return statesByNode.computeIfAbsent(node, name -> new NodeStates());
     }
 
-    /** The node answered. */
-    synchronized void answered(String node, ReplicationInfo info, long asked, long answered) {
+    /** Records a node's reply, and detects a change of primary. */
+    synchronized void onReply(String node, ReplicationInfo info, long polledNanos, long repliedNanos) {
         NodeStates states = statesOf(node);
         states.info = info;
         if (info.role() == Role.REPLICA) {
-            boolean inStep = info.linkUp() && !info.syncInProgress();
-            states.become(inStep ? NodeLane.State.REPLICA : NodeLane.State.CATCHING_UP, answered);
-            states.before = asked;
-            steppedDown(node, answered);
+            boolean inSync = info.linkUp() && !info.syncInProgress();
+            states.transitionTo(inSync ? NodeLane.State.REPLICA : NodeLane.State.CATCHING_UP, repliedNanos);
+            states.lastPolledNanos = polledNanos;
+            recordStepDown(node, repliedNanos);
             return;
         }
-        String itsHistory = info.position().history();
-        if (!node.equals(primary) || !itsHistory.equals(history)) {
+        String nodeReplicationId = info.position().history();
+        if (!node.equals(primary) || !nodeReplicationId.equals(replicationId)) {
             if (!takesOver(info)) {
-                states.become(NodeLane.State.OUSTED, answered);
+                states.transitionTo(NodeLane.State.OUSTED, repliedNanos);
                 return;
             }
             if (primary != null) {
-                changes.add(new PrimaryChange(shard, states.before, answered, primary, node));
+                changes.add(new PrimaryChange(shard, states.lastPolledNanos, repliedNanos, primary, node));
             }
             primary = node;
-            history = itsHistory;
-            steppedDown(node, answered);
+            replicationId = nodeReplicationId;
+            recordStepDown(node, repliedNanos);
         }
-        states.become(NodeLane.State.PRIMARY, answered);
-        states.before = asked;
+        states.transitionTo(NodeLane.State.PRIMARY, repliedNanos);
+        states.lastPolledNanos = polledNanos;
         // Any other node that still claims to be the primary has been replaced.
         statesByNode.forEach((name, other) -> {
             if (!name.equals(node) && other.state == NodeLane.State.PRIMARY) {
-                other.become(NodeLane.State.OUSTED, answered);
+                other.transitionTo(NodeLane.State.OUSTED, repliedNanos);
             }
         });
     }
 
-    private void steppedDown(String node, long at) {
-        changes.replaceAll(change -> change.from().equals(node) ? change.overAt(at) : change);
+    private void recordStepDown(String node, long atNanos) {
+        changes.replaceAll(change -> change.oldPrimary().equals(node) ? change.withStepDownAt(atNanos) : change);
     }
 
-    /** A node that says it is primary is the primary if it continues the history, or if no other primary is up. */
+    /** A node that claims to be primary is accepted if it was promoted from the current replication ID, or if no other primary is up. */
     private boolean takesOver(ReplicationInfo info) {
-        return !isPrimaryUp() || history.equals(info.parentHistory());
+        return !isPrimaryUp() || replicationId.equals(info.parentHistory());
     }
 
-    /** The node did not answer, and why. */
-    synchronized void silent(String node, NodeLane.State state, long at) {
-        statesOf(node).become(state, at);
+    /** Records a failed poll; the state gives the reason. */
+    synchronized void onNoReply(String node, NodeLane.State state, long atNanos) {
+        statesOf(node).transitionTo(state, atNanos);
     }
 
     /** The present primary, or the last one while there is none; null before the first one was seen. */
@@ -121,7 +121,7 @@ final class ObservedShard {
     }
 
     /** Whether the shard has one primary, and each other given node is a replica that follows its port and is in sync. */
-    synchronized boolean isWhole(Map<String, Integer> nodePorts) {
+    synchronized boolean isHealthy(Map<String, Integer> nodePorts) {
         Integer port = primary == null ? null : nodePorts.get(primary);
         if (port == null || !isPrimaryUp()) {
             return false;
@@ -131,7 +131,7 @@ final class ObservedShard {
             if (states == null || states.info == null) {
                 return false;
             }
-            boolean follows = states.state == NodeLane.State.REPLICA && followedBy(node) == port;
+            boolean follows = states.state == NodeLane.State.REPLICA && primaryPortOf(node) == port;
             if (!node.equals(primary) && !follows) {
                 return false;
             }
@@ -140,7 +140,7 @@ final class ObservedShard {
     }
 
     /** The port of the primary that this node followed when it last answered; -1 if it was not a replica. */
-    synchronized int followedBy(String node) {
+    synchronized int primaryPortOf(String node) {
         NodeStates states = statesByNode.get(node);
         ReplicationInfo info = states == null ? null : states.info;
         return info == null || info.role() != Role.REPLICA || info.primary() == null
@@ -153,12 +153,12 @@ final class ObservedShard {
     }
 
     /** The states of every node up to the given time. */
-    synchronized List<NodeLane> lanes(long until) {
+    synchronized List<NodeLane> lanes(long untilNanos) {
         List<NodeLane> all = new ArrayList<>();
         statesByNode.forEach((name, states) -> {
             List<NodeLane.Span> spans = new ArrayList<>(states.spans);
-            if (until > states.since) {
-                spans.add(new NodeLane.Span(states.state, states.since, until));
+            if (untilNanos > states.sinceNanos) {
+                spans.add(new NodeLane.Span(states.state, states.sinceNanos, untilNanos));
             }
             all.add(new NodeLane(name, spans));
         });

@@ -13,20 +13,20 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * One {@link ObservedShard} for each shard of a deployment, and the shard of each data node. A node never changes its shard, and a new node
- * belongs to the shard of the node that it follows. Thread-safe.
+ * The drill's own record of node roles and failovers: one {@link ObservedShard} for each shard, and the shard of each data node. A node
+ * never changes its shard, and a new node belongs to the shard of the node that it follows. Thread-safe.
  */
 public final class ObservedShards {
     private final List<ObservedShard> shards;
-    private final Map<String, Integer> shardOf = new ConcurrentHashMap<>();
-    private final Map<Integer, String> nodeAt = new ConcurrentHashMap<>();
-    private final Map<String, String> nodeOfId = new ConcurrentHashMap<>();
+    private final Map<String, Integer> shardByNode = new ConcurrentHashMap<>();
+    private final Map<Integer, String> nodeByPort = new ConcurrentHashMap<>();
+    private final Map<String, String> nodeByClusterId = new ConcurrentHashMap<>();
 
     public ObservedShards(int shards) {
         this.shards = IntStream.range(0, shards).mapToObj(ObservedShard::new).toList();
     }
 
-    public int count() {
+    public int shardCount() {
         return shards.size();
     }
 
@@ -38,51 +38,49 @@ public final class ObservedShards {
         return shards;
     }
 
-    /** The node belongs to this shard. */
-    void belongs(String node, int port, int shard) {
-        shardOf.put(node, shard);
-        nodeAt.put(port, node);
+    void assignToShard(String node, int port, int shard) {
+        shardByNode.put(node, shard);
+        nodeByPort.put(port, node);
     }
 
-    /** Records the node's cluster id. */
-    void identified(String node, String id) {
-        nodeOfId.put(id, node);
+    void recordClusterId(String node, String id) {
+        nodeByClusterId.put(id, node);
     }
 
-    /** As {@link NodeRoles#shardNamed}. */
+    /** The index of the shard that the client knows by this name; -1 if there is none. */
     public int shardNamed(String name) {
         return roles().shardNamed(name);
     }
 
     public NodeRoles roles() {
         return new NodeRoles(
-                count(),
-                nodeAt.keySet().stream().filter(this::isPrimary).collect(Collectors.toSet()),
-                nodeOfId.entrySet().stream()
+                shardCount(),
+                nodeByPort.keySet().stream().filter(this::isPrimary).collect(Collectors.toSet()),
+                nodeByClusterId.entrySet().stream()
                         .collect(Collectors.toMap(Map.Entry::getKey, node -> shardOf(node.getValue()))));
     }
 
     /** The number of the node's shard; -1 while it is unknown. */
     int shardOf(String node) {
-        return shardOf.getOrDefault(node, -1);
+        return shardByNode.getOrDefault(node, -1);
     }
 
     /** The number of the shard of the node at this port; -1 while it is unknown. */
     public int shardAt(int port) {
-        String node = nodeAt.get(port);
+        String node = nodeByPort.get(port);
         return node == null ? -1 : shardOf(node);
     }
 
     /** Records a reply. A new node is assigned to the shard of the primary that it follows. */
-    void answered(String node, int port, ReplicationInfo info, long asked, long answered) {
-        if (!shardOf.containsKey(node)) {
-            int shard = count() == 1 ? 0 : shardFollowed(info);
+    void onReply(String node, int port, ReplicationInfo info, long polledNanos, long repliedNanos) {
+        if (!shardByNode.containsKey(node)) {
+            int shard = shardCount() == 1 ? 0 : shardFollowed(info);
             if (shard < 0) {
                 return; // a node that joins a cluster starts as a primary without slots
             }
-            belongs(node, port, shard);
+            assignToShard(node, port, shard);
         }
-        shard(shardOf(node)).answered(node, info, asked, answered);
+        shard(shardOf(node)).onReply(node, info, polledNanos, repliedNanos);
     }
 
     private int shardFollowed(ReplicationInfo info) {
@@ -91,17 +89,17 @@ public final class ObservedShards {
                 : shardAt(info.primary().port());
     }
 
-    /** The node did not answer, and why. */
-    void silent(String node, NodeLane.State state, long at) {
-        int shard = count() == 1 ? 0 : shardOf(node);
+    /** Records a failed poll; the state gives the reason. */
+    void onNoReply(String node, NodeLane.State state, long atNanos) {
+        int shard = shardCount() == 1 ? 0 : shardOf(node);
         if (shard >= 0) {
-            shard(shard).silent(node, state, at);
+            shard(shard).onNoReply(node, state, atNanos);
         }
     }
 
     /** Whether the node at this port is, or was last, the primary of its shard. */
     public boolean isPrimary(int port) {
-        String node = nodeAt.get(port);
+        String node = nodeByPort.get(port);
         return node != null && node.equals(shard(shardOf(node)).primary());
     }
 
@@ -113,27 +111,27 @@ public final class ObservedShards {
     }
 
     /** Whether each of these nodes belongs to a shard, and each shard is healthy. */
-    boolean isWhole(Map<String, Integer> nodePorts) {
-        return nodePorts.keySet().stream().allMatch(node -> count() == 1 || shardOf(node) >= 0)
-                && IntStream.range(0, count()).allMatch(shard -> isWhole(shard, nodePorts));
+    boolean isHealthy(Map<String, Integer> nodePorts) {
+        return nodePorts.keySet().stream().allMatch(node -> shardCount() == 1 || shardOf(node) >= 0)
+                && IntStream.range(0, shardCount()).allMatch(shard -> isHealthy(shard, nodePorts));
     }
 
     /** Whether one shard is healthy, counting only the given nodes. */
-    boolean isWhole(int shard, Map<String, Integer> nodePorts) {
-        Map<String, Integer> own = new LinkedHashMap<>(nodePorts);
-        own.keySet().removeIf(node -> count() > 1 && shardOf(node) != shard);
-        return shard(shard).isWhole(own);
+    boolean isHealthy(int shard, Map<String, Integer> nodePorts) {
+        Map<String, Integer> shardNodePorts = new LinkedHashMap<>(nodePorts);
+        shardNodePorts.keySet().removeIf(node -> shardCount() > 1 && shardOf(node) != shard);
+        return shard(shard).isHealthy(shardNodePorts);
     }
 
     /**
      * The nodes that follow a node of another shard while their own shard has a primary. A node that returns after its slots went to
      * several shards follows the one that claimed the last of them.
      */
-    List<String> strays() {
-        return shardOf.entrySet().stream()
+    List<String> strayReplicas() {
+        return shardByNode.entrySet().stream()
                 .filter(node -> shard(node.getValue()).isPrimaryUp())
                 .filter(node -> {
-                    int followed = shardAt(shard(node.getValue()).followedBy(node.getKey()));
+                    int followed = shardAt(shard(node.getValue()).primaryPortOf(node.getKey()));
                     return followed >= 0 && followed != node.getValue();
                 })
                 .map(Map.Entry::getKey)
@@ -144,25 +142,25 @@ public final class ObservedShards {
     /** The id by which a cluster knows the primary of this shard; empty until that node has been polled. */
     Optional<String> primaryId(int shard) {
         String primary = shard(shard).primary();
-        return nodeOfId.entrySet().stream()
+        return nodeByClusterId.entrySet().stream()
                 .filter(node -> node.getValue().equals(primary))
                 .map(Map.Entry::getKey)
                 .findFirst();
     }
 
-    public List<PrimaryChange> changes() {
+    public List<PrimaryChange> primaryChanges() {
         return shards.stream()
                 .flatMap(observedShard -> observedShard.changes().stream())
-                .sorted((a, b) -> Long.compare(a.after(), b.after()))
+                .sorted((a, b) -> Long.compare(a.latestNanos(), b.latestNanos()))
                 .toList();
     }
 
     /** The states of every node up to the given time, shard by shard. With several shards, each name includes its shard. */
-    public List<NodeLane> lanes(long until) {
+    public List<NodeLane> lanes(long untilNanos) {
         List<NodeLane> all = new ArrayList<>();
-        for (int shard = 0; shard < count(); shard++) {
-            String of = count() == 1 ? "" : "shard " + (shard + 1) + " ";
-            shard(shard).lanes(until).forEach(lane -> all.add(new NodeLane(of + lane.name(), lane.spans())));
+        for (int shard = 0; shard < shardCount(); shard++) {
+            String prefix = shardCount() == 1 ? "" : "shard " + (shard + 1) + " ";
+            shard(shard).lanes(untilNanos).forEach(lane -> all.add(new NodeLane(prefix + lane.name(), lane.spans())));
         }
         return all;
     }
@@ -170,6 +168,6 @@ public final class ObservedShards {
     /** A node's name for messages, with its shard if there are several. */
     String label(String node) {
         int shard = shardOf(node);
-        return count() == 1 || shard < 0 ? node : node + " of shard " + (shard + 1);
+        return shardCount() == 1 || shard < 0 ? node : node + " of shard " + (shard + 1);
     }
 }

@@ -1,6 +1,6 @@
 package dev.lockstep.drill.internal.faults;
 
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.local.LocalProcess;
 import java.io.File;
 import java.io.IOException;
@@ -21,42 +21,45 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A program in a JVM of its own, with {@link PodMain}, so that a fault can freeze it. The drill's JVM must go on meanwhile: it has the
- * proxies through which the servers reach each other, and may be a shell's foreground job, or somebody else's program. Thread-safe.
+ * A child JVM that runs a drill's application, so that a fault can freeze it. Tasks are sent to its stdin as serialized lambdas, and
+ * replies and status come back on its stdout. The drill's own JVM cannot be frozen: it hosts the proxies between the servers, and may be a
+ * shell's foreground job, or somebody else's program. Thread-safe.
  *
  * @param <P> the program
- * @param <S> the status that it reports for each of its parts
+ * @param <S> the status that it reports for each of its clients or caches
  */
 public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
-    private static final Duration LONGEST_ORDER = Duration.ofMinutes(5);
+    private static final Duration TASK_TIMEOUT = Duration.ofMinutes(5);
 
     private final int number;
     private final LocalProcess process;
-    private final ObjectOutputStream orders;
-    private final Queue<CompletableFuture<PodMain.Reply>> unanswered = new ConcurrentLinkedQueue<>();
-    private final CompletableFuture<PodMain.Reply> ended = new CompletableFuture<>();
+    private final ObjectOutputStream taskStream;
+    private final Queue<CompletableFuture<PodMain.Reply>> pendingReplies = new ConcurrentLinkedQueue<>();
+    private final CompletableFuture<PodMain.Reply> terminated = new CompletableFuture<>();
     private volatile List<S> status = List.of();
 
     /**
-     * @param number from 1
-     * @param program has a constructor without parameters
-     * @param options for the JVM
+     * Starts the process.
+     *
+     * @param number the pod's number, from 1
+     * @param program a class with a no-argument constructor
+     * @param options JVM options
      */
     public Pod(int number, Class<P> program, String... options) {
         this(number, program, List.of(), options);
     }
 
-    /** @param jars come after those of this process */
+    /** @param jars appended to the class path of this process */
     public Pod(int number, Class<P> program, List<Path> jars, String... options) {
         this.number = number;
         this.process = LocalProcess.start(folder -> commandLine(program, jars, folder, options));
         try {
-            orders = new ObjectOutputStream(process.input());
+            taskStream = new ObjectOutputStream(process.input());
         } catch (IOException e) {
             process.close();
             throw new UncheckedIOException("A pod cannot be started", e);
         }
-        Daemons.start("drill-pod" + number, this::listen);
+        Daemons.start("drill-pod" + number, this::readMessages);
     }
 
     /** The JVM's own messages must stay off stdout. The clients get the system properties that they would have had here. */
@@ -80,23 +83,23 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
     }
 
     @SuppressWarnings("unchecked")
-    private void listen() {
+    private void readMessages() {
         try (ObjectInputStream input = new ObjectInputStream(process.output())) {
             while (true) {
                 Object message = input.readObject();
-                if (message instanceof PodMain.Status now) {
-                    status = (List<S>) now.parts();
+                if (message instanceof PodMain.Status update) {
+                    status = (List<S>) update.parts();
                 } else {
-                    unanswered.remove().complete((PodMain.Reply) message);
+                    pendingReplies.remove().complete((PodMain.Reply) message);
                 }
             }
         } catch (IOException | ClassNotFoundException | RuntimeException | OutOfMemoryError e) {
-            end(e);
+            onTerminated(e);
         }
     }
 
-    private void end(Throwable cause) {
-        ended.complete(new PodMain.Reply(
+    private void onTerminated(Throwable cause) {
+        terminated.complete(new PodMain.Reply(
                 null, "Pod " + number + " has ended, or cannot be understood (" + cause + "). See its output above"));
     }
 
@@ -104,41 +107,44 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
         return number;
     }
 
-    /** Does not wait, even if the pod is stopped. The result fails with an IllegalStateException if the order or the pod does. */
+    /**
+     * Sends a task to the pod. Does not wait, even if the pod is frozen. The result fails with an IllegalStateException if the task or the
+     * pod does.
+     */
     @SuppressWarnings("unchecked")
-    public synchronized <T> CompletableFuture<T> order(PodMain.Order<P, T> order) {
+    public synchronized <T> CompletableFuture<T> submit(PodMain.RemoteTask<P, T> task) {
         CompletableFuture<PodMain.Reply> reply = new CompletableFuture<>();
-        unanswered.add(reply);
+        pendingReplies.add(reply);
         try {
-            orders.writeObject(order);
-            orders.flush();
+            taskStream.writeObject(task);
+            taskStream.flush();
         } catch (IOException e) {
-            end(e);
+            onTerminated(e);
         }
-        return reply.applyToEither(ended, answer -> {
-            if (answer.failure() != null) {
-                throw new IllegalStateException(answer.failure());
+        return reply.applyToEither(terminated, result -> {
+            if (result.failure() != null) {
+                throw new IllegalStateException(result.failure());
             }
-            return (T) answer.value();
+            return (T) result.value();
         });
     }
 
-    /** As {@link #order}, for work without a result. */
-    public CompletableFuture<Boolean> command(PodMain.Command<P> command) {
-        return order(program -> {
-            command.carryOut(program);
+    /** As {@link #submit}, for a task without a result. */
+    public CompletableFuture<Boolean> execute(PodMain.Command<P> command) {
+        return submit(program -> {
+            command.run(program);
             return true;
         });
     }
 
-    /** Waits for the result of an {@link #order}. */
+    /** Waits for the result of a task. */
     public static <T> T await(CompletableFuture<T> reply) throws InterruptedException {
         try {
-            return reply.get(LONGEST_ORDER.toSeconds(), TimeUnit.SECONDS);
+            return reply.get(TASK_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } catch (ExecutionException e) {
-            throw e.getCause() instanceof IllegalStateException why ? why : new IllegalStateException(e);
+            throw e.getCause() instanceof IllegalStateException cause ? cause : new IllegalStateException(e);
         } catch (TimeoutException e) {
-            throw new IllegalStateException("A pod did not reply within " + Words.duration(LONGEST_ORDER), e);
+            throw new IllegalStateException("A pod did not reply within " + Formats.duration(TASK_TIMEOUT), e);
         }
     }
 
@@ -148,8 +154,8 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
      * @throws IllegalStateException if it has ended
      */
     public List<S> status() {
-        if (ended.isDone()) {
-            throw new IllegalStateException(ended.join().failure());
+        if (terminated.isDone()) {
+            throw new IllegalStateException(terminated.join().failure());
         }
         return status;
     }
@@ -158,8 +164,8 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
         return process;
     }
 
-    /** Stops the process with SIGSTOP. Returns what lets it continue. */
-    public Runnable stop() {
+    /** Stops the process with SIGSTOP. Returns the action that resumes it. */
+    public Runnable freeze() {
         process.pause();
         return process::resume;
     }

@@ -14,33 +14,33 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The program of a {@link Pod}. It carries out the orders on its input one by one, and writes a reply to each and, ten times a second,
- * its status. It ends when its input does, which is when the drill's process ends.
+ * The main class of a {@link Pod}, a drill's child JVM. It runs the serialized tasks from stdin one by one, and writes to stdout a reply to
+ * each and, ten times a second, its status. It exits when stdin closes, which happens when the drill's process ends.
  */
 public final class PodMain<P extends PodMain.Program<?>> {
 
-    /** What runs in a pod. One thread gives it orders. */
+    /** The application that runs in a pod. All tasks run on one thread. */
     public interface Program<S> {
-        /** The status of each connected part. Another thread calls this. */
+        /** The status of each connected client or cache. Called from another thread. */
         List<S> status() throws Exception;
     }
 
     /** Work for the program in a pod. */
-    public interface Order<P, T> extends Serializable {
-        T carryOut(P program) throws Exception;
+    public interface RemoteTask<P, T> extends Serializable {
+        T run(P program) throws Exception;
     }
 
-    /** An order that has no result. */
+    /** A task that has no result. */
     public interface Command<P> extends Serializable {
-        void carryOut(P program) throws Exception;
+        void run(P program) throws Exception;
     }
 
-    /** @param failure why the order failed; null if it did not */
+    /** @param failure why the task failed; null if it did not */
     record Reply(@Nullable Object value, @Nullable String failure) implements Serializable {}
 
     record Status(List<?> parts) implements Serializable {}
 
-    private static final long STATUS_MILLIS = 100;
+    private static final long STATUS_INTERVAL_MILLIS = 100;
 
     private final P program;
     private final ObjectOutputStream output;
@@ -54,9 +54,9 @@ public final class PodMain<P extends PodMain.Program<?>> {
     public static void main(String... arguments) throws IOException, ReflectiveOperationException {
         ObjectOutputStream output = new ObjectOutputStream(new BufferedOutputStream(System.out));
         System.setOut(System.err); // logs must not get between the replies
-        Constructor<?> program = Class.forName(arguments[0]).getDeclaredConstructor();
-        program.setAccessible(true); // each drill hides its program in its own package
-        new PodMain<>((Program<?>) program.newInstance(), output).serve();
+        Constructor<?> constructor = Class.forName(arguments[0]).getDeclaredConstructor();
+        constructor.setAccessible(true); // each drill hides its program in its own package
+        new PodMain<>((Program<?>) constructor.newInstance(), output).serve();
     }
 
     @SuppressWarnings("unchecked")
@@ -66,27 +66,27 @@ public final class PodMain<P extends PodMain.Program<?>> {
             Runtime.getRuntime().halt(1); // the history of a pod that has lost a thread proves nothing
         });
         new Thread(this::keepSendingStatus, "drill-status").start();
-        Executor orders = Executors.newSingleThreadExecutor();
+        Executor taskExecutor = Executors.newSingleThreadExecutor();
         try (ObjectInputStream input = new ObjectInputStream(new BufferedInputStream(System.in))) {
             while (true) {
-                Order<P, ?> order = (Order<P, ?>) input.readObject();
-                orders.execute(() -> send(reply(order)));
+                RemoteTask<P, ?> task = (RemoteTask<P, ?>) input.readObject();
+                taskExecutor.execute(() -> send(runTask(task)));
             }
         } catch (IOException | ClassNotFoundException e) {
             Runtime.getRuntime().halt(0);
         }
     }
 
-    private Reply reply(Order<P, ?> order) {
+    private Reply runTask(RemoteTask<P, ?> task) {
         try {
-            Object value = order.carryOut(program);
-            sendStatus(); // so that the drill never sees one from before the order
+            Object value = task.run(program);
+            sendStatus(); // so that the drill never sees a status from before the task
             return new Reply(value, null);
         } catch (Exception e) {
-            String why = e.getMessage() == null ? e.toString() : e.getMessage();
+            String message = e.getMessage() == null ? e.toString() : e.getMessage();
             Throwable cause = e.getCause();
-            boolean includesCause = cause == null || why.contains(String.valueOf(cause.getMessage()));
-            return new Reply(null, includesCause ? why : why + ": " + cause);
+            boolean includesCause = cause == null || message.contains(String.valueOf(cause.getMessage()));
+            return new Reply(null, includesCause ? message : message + ": " + cause);
         }
     }
 
@@ -94,7 +94,7 @@ public final class PodMain<P extends PodMain.Program<?>> {
         try {
             while (true) {
                 sendStatus();
-                TimeUnit.MILLISECONDS.sleep(STATUS_MILLIS);
+                TimeUnit.MILLISECONDS.sleep(STATUS_INTERVAL_MILLIS);
             }
         } catch (Exception e) {
             throw new IllegalStateException(e);

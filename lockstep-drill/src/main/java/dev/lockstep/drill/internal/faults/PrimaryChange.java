@@ -1,21 +1,23 @@
 package dev.lockstep.drill.internal.faults;
 
 /**
- * A shard continued on another primary or in another history, as the drill itself saw it by asking the servers.
+ * A change of a shard's primary or of its replication ID, as the drill observed it by polling the servers. Times are on the drill's clock.
  *
- * @param before the last time at which the new primary was known not to be primary of this history yet
- * @param after the first time at which it was known to be that primary
- * @param over from when the old primary took no more writes for the old history
+ * @param earliestNanos the last time at which the change was known not to have happened yet
+ * @param latestNanos the first time at which it was known to have happened
+ * @param stepDownNanos from when the old primary accepted no more writes under the old replication ID; {@link Long#MAX_VALUE} if unknown
  */
-public record PrimaryChange(int shard, long before, long after, String from, String to, long over) {
+public record PrimaryChange(
+        int shard, long earliestNanos, long latestNanos, String oldPrimary, String newPrimary, long stepDownNanos) {
 
     /** A change whose old primary is not known to have stepped down. */
-    public PrimaryChange(int shard, long before, long after, String from, String to) {
-        this(shard, before, after, from, to, Long.MAX_VALUE);
+    public PrimaryChange(int shard, long earliestNanos, long latestNanos, String oldPrimary, String newPrimary) {
+        this(shard, earliestNanos, latestNanos, oldPrimary, newPrimary, Long.MAX_VALUE);
     }
 
-    /** The same, once the old primary was seen as a replica, or as the primary of a newer history. */
-    public PrimaryChange overAt(long at) {
-        return new PrimaryChange(shard, before, after, from, to, Math.min(over, at));
+    /** Returns a copy that records when the old primary was seen as a replica, or as a primary with a newer replication ID. */
+    public PrimaryChange withStepDownAt(long atNanos) {
+        return new PrimaryChange(
+                shard, earliestNanos, latestNanos, oldPrimary, newPrimary, Math.min(stepDownNanos, atNanos));
     }
 }

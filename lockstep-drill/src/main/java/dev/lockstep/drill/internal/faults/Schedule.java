@@ -15,22 +15,22 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which faults begin when. A schedule depends only on its seed.
+ * The fault schedule of a drill: which faults begin when. It is generated deterministically from a seed.
  *
- * <p>The deployment can recover from every schedule. Faults of one shard's data nodes never overlap. No two primaries of a cluster are
- * struck at once, so a majority remains for an election. A fault that overlaps these removes no copy, and leaves a majority of the
- * Sentinels. Times are the earliest possible: a fault waits until the deployment has recovered from the one before.
+ * <p>The deployment can recover from every schedule. Faults of one shard's data nodes never overlap. No two primaries of a cluster fail at
+ * once, so a majority remains for an election. Only a <em>companion</em> fault overlaps freely: it removes no copy of the data, and leaves
+ * a majority of the Sentinels. Times are the earliest possible: a fault waits until the deployment has recovered from the one before.
  *
- * @param length of the whole drill, from the first call to the last
+ * @param length the length of the whole drill, from the first call to the last
  */
 public record Schedule(List<Step> steps, Duration length) {
 
     /** One fault and the earliest time at which it begins, from the first call. */
     public record Step(Duration at, Fault fault) {}
 
-    private static final long SHORTEST_PAUSE_MILLIS = 1_000;
+    private static final long MIN_PAUSE_MILLIS = 1_000;
 
-    /** The seeds draw these companions in this order. Newer ones follow them. */
+    /** These companions come first, in this order, so that every seed keeps its schedule. */
     private static final List<FaultKind> FIRST_COMPANIONS = List.of(
             FaultKind.SLOW_PRIMARY_REPLICA,
             FaultKind.CUT_APP_REPLICA,
@@ -38,26 +38,26 @@ public record Schedule(List<Step> steps, Duration length) {
             FaultKind.PAUSE_SENTINEL);
 
     public Schedule {
-        steps = strikingOneSentinel(
+        steps = targetSameSentinel(
                 steps.stream().sorted(Comparator.comparing(Step::at)).toList());
     }
 
     /**
-     * A Sentinel that was frozen for two seconds enters TILT mode, and does not act for the next thirty. If another one were struck
-     * meanwhile, no majority would be left. So all such faults strike the same Sentinel.
+     * A Sentinel that was frozen for two seconds enters TILT mode, and does not act for the next thirty. If another one failed meanwhile,
+     * no majority would be left. So all such faults target the same Sentinel.
      */
-    private static List<Step> strikingOneSentinel(List<Step> steps) {
-        List<Step> all = new ArrayList<>();
-        int pick = -1;
+    private static List<Step> targetSameSentinel(List<Step> steps) {
+        List<Step> result = new ArrayList<>();
+        int selector = -1;
         for (Step step : steps) {
             Fault fault = step.fault();
-            if (fault.row().target() == Target.SENTINEL) {
-                pick = pick < 0 ? fault.pick() : pick;
-                fault = new Fault(fault.kind(), fault.lasting(), pick, fault.delay());
+            if (fault.definition().target() == Target.SENTINEL) {
+                selector = selector < 0 ? fault.selector() : selector;
+                fault = new Fault(fault.kind(), fault.duration(), selector, fault.delay());
             }
-            all.add(new Step(step.at(), fault));
+            result.add(new Step(step.at(), fault));
         }
-        return List.copyOf(all);
+        return List.copyOf(result);
     }
 
     /** The schedule of the client's drill. */
@@ -66,11 +66,11 @@ public record Schedule(List<Step> steps, Duration length) {
             return demo();
         }
         return settings.isStory()
-                ? story(settings.topology())
+                ? fixed(settings.topology())
                 : random(settings.topology(), settings.seed(), settings.duration(), settings.faults());
     }
 
-    /** The same faults, each so much later. */
+    /** Returns this schedule with every fault delayed. */
     public Schedule delayedBy(Duration delay) {
         return new Schedule(
                 steps.stream()
@@ -92,7 +92,7 @@ public record Schedule(List<Step> steps, Duration length) {
      * The default drill: write and read everywhere; a replica dies and returns; a new
      * replica joins; in a cluster slots move; a primary is killed; the old primary returns as a replica.
      */
-    public static Schedule story(DrillSettings.Topology topology) {
+    public static Schedule fixed(DrillSettings.Topology topology) {
         if (topology == DrillSettings.Topology.CLUSTER) {
             return new Schedule(
                     List.of(
@@ -120,14 +120,16 @@ public record Schedule(List<Step> steps, Duration length) {
                 Duration.ofSeconds(30));
     }
 
-    private static Step laggingReplica(long atMillis, int pick) {
+    private static Step laggingReplica(long atMillis, int selector) {
         return new Step(
                 Duration.ofMillis(atMillis),
-                new Fault(FaultKind.SLOW_PRIMARY_REPLICA, Duration.ofSeconds(4), pick, Duration.ofMillis(200)));
+                new Fault(FaultKind.SLOW_PRIMARY_REPLICA, Duration.ofSeconds(4), selector, Duration.ofMillis(200)));
     }
 
-    private static Step step(long at, FaultKind kind, long lasting, int pick) {
-        return new Step(Duration.ofMillis(at), new Fault(kind, Duration.ofMillis(lasting), pick, Duration.ZERO));
+    private static Step step(long atMillis, FaultKind kind, long durationMillis, int selector) {
+        return new Step(
+                Duration.ofMillis(atMillis),
+                new Fault(kind, Duration.ofMillis(durationMillis), selector, Duration.ZERO));
     }
 
     /**
@@ -137,52 +139,58 @@ public record Schedule(List<Step> steps, Duration length) {
      * @param kinds the faults to choose from, not empty
      */
     static Schedule random(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
-        Set<FaultKind> ofServers = EnumSet.copyOf(kinds);
-        if (!ofServers.remove(FaultKind.PAUSE_APP) || ofServers.isEmpty()) {
-            return drawn(topology, seed, length, kinds);
+        Set<FaultKind> serverFaults = EnumSet.copyOf(kinds);
+        if (!serverFaults.remove(FaultKind.PAUSE_APP) || serverFaults.isEmpty()) {
+            return drawSchedule(topology, seed, length, kinds);
         }
-        return drawn(topology, seed, length, ofServers).withPauses(new SplittableRandom(~seed));
+        return drawSchedule(topology, seed, length, serverFaults).withApplicationPauses(new SplittableRandom(~seed));
     }
 
     /**
      * Adds a pause to every third fault. Half of the pauses begin just before their fault, so that the application learns of it only
      * afterwards. The others begin within a second after it, while the application is dealing with it.
      */
-    private Schedule withPauses(SplittableRandom random) {
-        List<Step> all = new ArrayList<>();
-        int chosen = random.nextInt(3);
-        long free = 0;
+    private Schedule withApplicationPauses(SplittableRandom random) {
+        List<Step> result = new ArrayList<>();
+        int stepOffset = random.nextInt(3);
+        long earliestPauseMillis = 0;
         for (int i = 0; i < steps.size(); i++) {
             Step step = steps.get(i);
-            if (i % 3 == chosen) {
-                long at = step.at().toMillis() + (random.nextBoolean() ? 0 : 1 + random.nextInt(1_000));
-                long room = length.toMillis() - recoveryMillis(FaultKind.PAUSE_APP) - at;
-                long lasting =
-                        Math.min(fault(FaultKind.PAUSE_APP, random).lasting().toMillis(), room);
-                if (at >= free && lasting >= SHORTEST_PAUSE_MILLIS) {
-                    all.add(step(at, FaultKind.PAUSE_APP, lasting, step.fault().pick()));
-                    free = at + lasting + recoveryMillis(FaultKind.PAUSE_APP);
+            if (i % 3 == stepOffset) {
+                long atMillis = step.at().toMillis() + (random.nextBoolean() ? 0 : 1 + random.nextInt(1_000));
+                long availableMillis = length.toMillis() - recoveryMillis(FaultKind.PAUSE_APP) - atMillis;
+                long durationMillis = Math.min(
+                        drawFault(FaultKind.PAUSE_APP, random).duration().toMillis(), availableMillis);
+                if (atMillis >= earliestPauseMillis && durationMillis >= MIN_PAUSE_MILLIS) {
+                    result.add(step(
+                            atMillis,
+                            FaultKind.PAUSE_APP,
+                            durationMillis,
+                            step.fault().selector()));
+                    earliestPauseMillis = atMillis + durationMillis + recoveryMillis(FaultKind.PAUSE_APP);
                 }
             }
-            all.add(step); // steps of the same time keep their order
+            result.add(step); // steps of the same time keep their order
         }
-        return new Schedule(all, length);
+        return new Schedule(result, length);
     }
 
-    private static Schedule drawn(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
+    private static Schedule drawSchedule(
+            DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
         SplittableRandom random = new SplittableRandom(seed);
-        List<FaultKind> choice = kinds.stream().sorted().toList();
-        List<FaultKind> companions = companions(choice);
+        List<FaultKind> candidates = kinds.stream().sorted().toList();
+        List<FaultKind> companions = companions(candidates);
         List<Step> steps = new ArrayList<>();
-        List<FaultKind> deck = new ArrayList<>();
-        long at = 2_000L + random.nextInt(1_000);
+        List<FaultKind> remaining = new ArrayList<>();
+        long atMillis = 2_000L + random.nextInt(1_000);
         while (true) {
-            if (deck.isEmpty()) {
-                deck.addAll(choice); // draw without replacement, so that a short drill does not repeat one kind
+            if (remaining.isEmpty()) {
+                remaining.addAll(
+                        candidates); // draw without replacement, so that a short drill does not repeat one kind
             }
-            Fault fault = fault(deck.remove(random.nextInt(deck.size())), random);
-            long ends = at + fault.lasting().toMillis();
-            if (ends + recoveryMillis(fault.kind()) > length.toMillis()) {
+            Fault fault = drawFault(remaining.remove(random.nextInt(remaining.size())), random);
+            long endMillis = atMillis + fault.duration().toMillis();
+            if (endMillis + recoveryMillis(fault.kind()) > length.toMillis()) {
                 break;
             }
             if (!companions.isEmpty() && random.nextInt(3) == 0) {
@@ -190,93 +198,95 @@ public record Schedule(List<Step> steps, Duration length) {
                 if (allowsOverlap(fault)
                         && !(fault.has(Trait.PARTITION)
                                 && FaultTable.of(companion).has(Trait.SLOWS_LINK))) {
-                    Fault beside = fault(companion, random);
-                    Duration lasting = fault.lasting().plusMillis(500 + random.nextInt(1_000));
+                    Fault companionFault = drawFault(companion, random);
+                    Duration duration = fault.duration().plusMillis(500 + random.nextInt(1_000));
                     steps.add(new Step(
-                            Duration.ofMillis(at - random.nextInt(500)),
-                            new Fault(companion, lasting, beside.pick(), beside.delay())));
+                            Duration.ofMillis(atMillis - random.nextInt(500)),
+                            new Fault(companion, duration, companionFault.selector(), companionFault.delay())));
                 }
             }
-            steps.add(new Step(Duration.ofMillis(at), fault));
+            steps.add(new Step(Duration.ofMillis(atMillis), fault));
             if (shards(topology) > 1 && random.nextInt(2) == 0) {
-                Step other = beside(fault, at, choice, random, shards(topology));
-                if (other != null && end(other) + recoveryMillis(other.fault().kind()) <= length.toMillis()) {
+                Step other = drawOverlappingStep(fault, atMillis, candidates, random, shards(topology));
+                if (other != null
+                        && endMillis(other) + recoveryMillis(other.fault().kind()) <= length.toMillis()) {
                     steps.add(other);
-                    ends = Math.max(ends, end(other));
+                    endMillis = Math.max(endMillis, endMillis(other));
                 }
             }
-            at = ends + recoveryMillis(fault.kind()) + random.nextInt(1_500);
+            atMillis = endMillis + recoveryMillis(fault.kind()) + random.nextInt(1_500);
         }
         return new Schedule(steps, length);
     }
 
     /**
-     * A schedule for caches, which must not serve what a failover brings back. The first fault and every second one after it lose
-     * writes, if that is among the kinds. 20 s have at least two faults.
+     * A schedule for caches, which must not serve stale values that a failover brings back. The first fault and every second one after it
+     * lose writes, if that is among the kinds. 20 s have at least two faults.
      */
     public static Schedule losingWrites(
             DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
         SplittableRandom random = new SplittableRandom(seed);
-        List<FaultKind> choice = kinds.stream().sorted().toList();
+        List<FaultKind> candidates = kinds.stream().sorted().toList();
         List<Step> steps = new ArrayList<>();
-        List<FaultKind> deck = new ArrayList<>();
-        long at = 2_000L + random.nextInt(1_000);
+        List<FaultKind> remaining = new ArrayList<>();
+        long atMillis = 2_000L + random.nextInt(1_000);
         for (int i = 0; ; i++) {
-            if (deck.isEmpty()) {
-                deck.addAll(choice);
+            if (remaining.isEmpty()) {
+                remaining.addAll(candidates);
             }
             FaultKind next = i % 2 == 0 && kinds.contains(FaultKind.LOSE_WRITES)
                     ? FaultKind.LOSE_WRITES
-                    : deck.remove(random.nextInt(deck.size()));
-            Step step = new Step(Duration.ofMillis(at), fault(next, random));
-            if (i > 0 && end(step) > length.toMillis()) {
+                    : remaining.remove(random.nextInt(remaining.size()));
+            Step step = new Step(Duration.ofMillis(atMillis), drawFault(next, random));
+            if (i > 0 && endMillis(step) > length.toMillis()) {
                 return new Schedule(steps, length);
             }
             steps.add(step);
-            long ends = end(step);
+            long endMillis = endMillis(step);
             Step other = shards(topology) > 1 && random.nextInt(2) == 0
-                    ? beside(step.fault(), at, choice, random, shards(topology))
+                    ? drawOverlappingStep(step.fault(), atMillis, candidates, random, shards(topology))
                     : null;
             if (other != null) {
                 steps.add(other);
-                ends = Math.max(ends, end(other));
+                endMillis = Math.max(endMillis, endMillis(other));
             }
-            at = ends + 3_000 + random.nextInt(1_500);
+            atMillis = endMillis + 3_000 + random.nextInt(1_500);
         }
     }
 
-    /** The companions that strike a server. */
-    private static List<FaultKind> companions(List<FaultKind> choice) {
-        return Stream.concat(FIRST_COMPANIONS.stream().filter(choice::contains), choice.stream())
+    /** The companion faults that target a server. */
+    private static List<FaultKind> companions(List<FaultKind> candidates) {
+        return Stream.concat(FIRST_COMPANIONS.stream().filter(candidates::contains), candidates.stream())
                 .filter(kind -> FaultTable.of(kind).has(Trait.COMPANION) && kind != FaultKind.PAUSE_APP)
                 .distinct()
                 .toList();
     }
 
-    private static long end(Step step) {
-        return step.at().plus(step.fault().lasting()).toMillis();
+    private static long endMillis(Step step) {
+        return step.at().plus(step.fault().duration()).toMillis();
     }
 
     /** Another fault at about the same time; null if the random draws find none. */
-    private static @Nullable Step beside(
-            Fault fault, long at, List<FaultKind> choice, SplittableRandom random, int shards) {
-        Fault other = second(fault, choice, random, shards);
-        // Slots should already be moving when the other fault strikes.
-        long begins = at + random.nextInt(600) - (other != null && movesSlots(other) ? 600 : 0);
-        return other == null ? null : new Step(Duration.ofMillis(begins), other);
+    private static @Nullable Step drawOverlappingStep(
+            Fault fault, long atMillis, List<FaultKind> candidates, SplittableRandom random, int shards) {
+        Fault other = drawOverlappingFault(fault, candidates, random, shards);
+        // Slots should already be moving when the other fault begins.
+        long startMillis = atMillis + random.nextInt(600) - (other != null && movesSlots(other) ? 600 : 0);
+        return other == null ? null : new Step(Duration.ofMillis(startMillis), other);
     }
 
-    /** A fault that strikes a cluster while another one is there; null if the random draws find none. */
-    private static @Nullable Fault second(Fault first, List<FaultKind> choice, SplittableRandom random, int shards) {
+    /** A cluster fault that may overlap the given one; null if the random draws find none. */
+    private static @Nullable Fault drawOverlappingFault(
+            Fault first, List<FaultKind> candidates, SplittableRandom random, int shards) {
         // The hardest case for a move is a failover of one of its two shards.
-        if (first.has(Trait.TAKES_PRIMARY) && choice.contains(FaultKind.MOVE_SLOTS) && random.nextInt(3) > 0) {
-            Fault move = new Fault(FaultKind.MOVE_SLOTS, Duration.ZERO, first.pick(), Duration.ZERO);
+        if (first.has(Trait.DISRUPTS_PRIMARY) && candidates.contains(FaultKind.MOVE_SLOTS) && random.nextInt(3) > 0) {
+            Fault move = new Fault(FaultKind.MOVE_SLOTS, Duration.ZERO, first.selector(), Duration.ZERO);
             if (mayOverlap(first, move, shards)) {
                 return move;
             }
         }
         for (int tries = 0; tries < 8; tries++) {
-            Fault other = fault(choice.get(random.nextInt(choice.size())), random);
+            Fault other = drawFault(candidates.get(random.nextInt(candidates.size())), random);
             if (mayOverlap(first, other, shards)) {
                 return other;
             }
@@ -285,8 +295,8 @@ public record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * Whether two faults, neither of them a companion, may overlap. They must strike different shards of a cluster, at most one may
-     * strike a primary, and neither may add or remove nodes. Slots may move meanwhile, as long as their keys can.
+     * Whether two faults, neither of them a companion, may overlap. They must target different shards of a cluster, at most one may target
+     * a primary, and neither may add or remove nodes. Slots may move meanwhile, as long as their keys can.
      */
     static boolean mayOverlap(Fault one, Fault other, int shards) {
         if (shards == 1 || !allowsOverlap(one) || !allowsOverlap(other)) {
@@ -295,8 +305,8 @@ public record Schedule(List<Step> steps, Duration length) {
         if (movesSlots(one) || movesSlots(other)) {
             return movesSlots(one) ? mayOverlapMove(one, other, shards) : mayOverlapMove(other, one, shards);
         }
-        boolean primaries = strikesPrimary(one) && strikesPrimary(other);
-        return one.shard(shards) != other.shard(shards) && !primaries;
+        boolean bothTargetPrimaries = targetsPrimary(one) && targetsPrimary(other);
+        return one.shard(shards) != other.shard(shards) && !bothTargetPrimaries;
     }
 
     /**
@@ -307,33 +317,33 @@ public record Schedule(List<Step> steps, Duration length) {
         return !movesSlots(other)
                 && !other.has(Trait.PARTITION)
                 && !other.has(Trait.BLOCKS_MOVES)
-                && !(other.has(Trait.OLD_PRIMARY_LIVES) && other.shard(shards) == move.destination(shards));
+                && !(other.has(Trait.OLD_PRIMARY_LIVES) && other.shard(shards) == move.destinationShard(shards));
     }
 
     private static boolean movesSlots(Fault fault) {
         return fault.kind() == FaultKind.MOVE_SLOTS;
     }
 
-    private static boolean strikesPrimary(Fault fault) {
-        return fault.has(Trait.TAKES_PRIMARY) || fault.row().target() == Target.PRIMARY;
+    private static boolean targetsPrimary(Fault fault) {
+        return fault.has(Trait.DISRUPTS_PRIMARY) || fault.definition().target() == Target.PRIMARY;
     }
 
     /** Whether the schedule may lay another fault over this one. */
     private static boolean allowsOverlap(Fault fault) {
-        return !fault.has(Trait.COMPANION) && !fault.has(Trait.ALONE);
+        return !fault.has(Trait.COMPANION) && !fault.has(Trait.EXCLUSIVE);
     }
 
-    private static Fault fault(FaultKind kind, SplittableRandom random) {
+    private static Fault drawFault(FaultKind kind, SplittableRandom random) {
         FaultTable.Row row = FaultTable.of(kind);
         return new Fault(
                 kind,
-                row.lasting().draw(random),
+                row.durationRange().draw(random),
                 random.nextInt(1_000),
                 row.has(Trait.SLOWS_LINK) ? Duration.ofMillis(10L + random.nextInt(90)) : Duration.ZERO);
     }
 
     /** How long the deployment usually needs to recover after the fault is healed, in milliseconds. */
     private static long recoveryMillis(FaultKind kind) {
-        return FaultTable.of(kind).has(Trait.TAKES_PRIMARY) ? 5_000 : 2_000;
+        return FaultTable.of(kind).has(Trait.DISRUPTS_PRIMARY) ? 5_000 : 2_000;
     }
 }

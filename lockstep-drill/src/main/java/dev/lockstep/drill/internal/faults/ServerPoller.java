@@ -22,115 +22,115 @@ import java.util.stream.Collectors;
  * other poll. The polls bypass the proxies, so that link faults do not affect them.
  */
 public final class ServerPoller implements AutoCloseable {
-    private static final long PERIOD_NANOS = 50_000_000;
-    private static final long SILENT_NANOS = 400_000_000;
+    private static final long POLL_INTERVAL_NANOS = 50_000_000;
+    private static final long REPLY_TIMEOUT_NANOS = 400_000_000;
 
-    /** Within this time every node was asked, or is known to be silent. */
-    static final long SURELY_ASKED_NANOS = SILENT_NANOS + 2 * PERIOD_NANOS;
+    /** Within this time every node has been polled, or is known to be unresponsive. */
+    static final long MAX_POLL_CYCLE_NANOS = REPLY_TIMEOUT_NANOS + 2 * POLL_INTERVAL_NANOS;
 
     private final LocalDeployment deployment;
     private final ObservedShards observed;
-    private final LongSupplier clock;
-    private final Map<String, Long> askedAt = new ConcurrentHashMap<>();
+    private final LongSupplier nanoClock;
+    private final Map<String, Long> pendingPollStartNanos = new ConcurrentHashMap<>();
 
-    /** The port of the primary that each Sentinel names. */
-    private final Map<String, String> namedPorts = new ConcurrentHashMap<>();
+    private final Map<String, String> primaryPortBySentinel = new ConcurrentHashMap<>();
 
-    private final Map<String, Gossip> gossip = new ConcurrentHashMap<>();
+    private final Map<String, ClusterView> clusterViews = new ConcurrentHashMap<>();
     private final Map<String, Thread> threads = new HashMap<>();
     private volatile boolean closed;
 
-    public ServerPoller(LocalDeployment deployment, ObservedShards observed, LongSupplier clock) {
+    public ServerPoller(LocalDeployment deployment, ObservedShards observed, LongSupplier nanoClock) {
         this.deployment = deployment;
         this.observed = observed;
-        this.clock = clock;
+        this.nanoClock = nanoClock;
     }
 
     /** Call this regularly. It starts polling new nodes, and notices silent ones. Polling of a removed node ends by itself. */
     public synchronized void tick() {
-        deployment.dataNodes().forEach(node -> start(node.name(), () -> pollRole(node)));
-        if (observed.count() > 1) {
-            deployment.dataNodes().forEach(node -> start(node.name() + "-gossip", () -> pollGossip(node)));
+        deployment.dataNodes().forEach(node -> startIfAbsent(node.name(), () -> pollRole(node)));
+        if (observed.shardCount() > 1) {
+            deployment.dataNodes().forEach(node -> startIfAbsent(node.name() + "-gossip", () -> pollClusterView(node)));
         }
-        deployment.sentinels().forEach(sentinel -> start(sentinel.name(), () -> pollSentinel(sentinel)));
-        long now = clock.getAsLong();
-        askedAt.forEach((node, asked) -> {
-            if (now - asked > SILENT_NANOS) {
-                observed.silent(node, NodeLane.State.SILENT, asked);
+        deployment.sentinels().forEach(sentinel -> startIfAbsent(sentinel.name(), () -> pollSentinel(sentinel)));
+        long nowNanos = nanoClock.getAsLong();
+        pendingPollStartNanos.forEach((node, startNanos) -> {
+            if (nowNanos - startNanos > REPLY_TIMEOUT_NANOS) {
+                observed.onNoReply(node, NodeLane.State.SILENT, startNanos);
             }
         });
     }
 
-    private void start(String server, Runnable asking) {
-        threads.computeIfAbsent(server, name -> Daemons.start("drill-watch-" + name, asking));
+    private void startIfAbsent(String server, Runnable pollLoop) {
+        threads.computeIfAbsent(server, name -> Daemons.start("drill-watch-" + name, pollLoop));
     }
 
     private void pollRole(LocalServer node) {
         while (!closed) {
             if (!deployment.dataNodes().contains(node)) {
-                observed.silent(node.name(), NodeLane.State.DOWN, clock.getAsLong());
+                observed.onNoReply(node.name(), NodeLane.State.DOWN, nanoClock.getAsLong());
                 return;
             }
-            ask(node);
-            LockSupport.parkNanos(PERIOD_NANOS);
+            pollRoleOnce(node);
+            LockSupport.parkNanos(POLL_INTERVAL_NANOS);
         }
     }
 
-    private void ask(LocalServer node) {
-        long asked = clock.getAsLong();
-        askedAt.put(node.name(), asked);
+    private void pollRoleOnce(LocalServer node) {
+        long startNanos = nanoClock.getAsLong();
+        pendingPollStartNanos.put(node.name(), startNanos);
         try {
             if (node.command("INFO", "replication") instanceof String text) {
-                observed.answered(node.name(), node.port(), ReplicationInfo.parse(text), asked, clock.getAsLong());
+                observed.onReply(
+                        node.name(), node.port(), ReplicationInfo.parse(text), startNanos, nanoClock.getAsLong());
             }
         } catch (LocalRedisException e) {
             boolean refused = e.getCause() instanceof ConnectException;
             boolean loading = String.valueOf(e.getMessage()).contains("LOADING");
             NodeLane.State state =
                     refused ? NodeLane.State.DOWN : loading ? NodeLane.State.CATCHING_UP : NodeLane.State.SILENT;
-            observed.silent(node.name(), state, asked);
+            observed.onNoReply(node.name(), state, startNanos);
         } finally {
-            askedAt.remove(node.name());
+            pendingPollStartNanos.remove(node.name());
         }
     }
 
-    private void pollGossip(LocalServer node) {
+    private void pollClusterView(LocalServer node) {
         boolean identified = false;
         while (!closed && deployment.dataNodes().contains(node)) {
-            identified = identified || identify(node);
-            gossip.put(node.name(), gossip(node));
-            LockSupport.parkNanos(4 * PERIOD_NANOS);
+            identified = identified || fetchClusterId(node);
+            clusterViews.put(node.name(), fetchClusterView(node));
+            LockSupport.parkNanos(4 * POLL_INTERVAL_NANOS);
         }
     }
 
-    private boolean identify(LocalServer node) {
+    private boolean fetchClusterId(LocalServer node) {
         try {
-            observed.identified(node.name(), String.valueOf(node.command("CLUSTER", "MYID")));
+            observed.recordClusterId(node.name(), String.valueOf(node.command("CLUSTER", "MYID")));
             return true;
         } catch (LocalRedisException e) {
             return false;
         }
     }
 
-    private static Gossip gossip(LocalServer node) {
+    private static ClusterView fetchClusterView(LocalServer node) {
         try {
-            boolean serves = String.valueOf(node.command("CLUSTER", "INFO")).contains("cluster_state:ok");
-            Gossip view = Gossip.parse(String.valueOf(node.command("CLUSTER", "NODES")));
-            return serves ? view : view.withClusterDown();
+            boolean clusterOk = String.valueOf(node.command("CLUSTER", "INFO")).contains("cluster_state:ok");
+            ClusterView view = ClusterView.parse(String.valueOf(node.command("CLUSTER", "NODES")));
+            return clusterOk ? view : view.withClusterDown();
         } catch (LocalRedisException e) {
-            return Gossip.NONE;
+            return ClusterView.NONE;
         }
     }
 
     private void pollSentinel(LocalServer sentinel) {
         while (!closed) {
-            namedPorts.put(sentinel.name(), namedPrimaryPort(sentinel));
-            LockSupport.parkNanos(4 * PERIOD_NANOS);
+            primaryPortBySentinel.put(sentinel.name(), reportedPrimaryPort(sentinel));
+            LockSupport.parkNanos(4 * POLL_INTERVAL_NANOS);
         }
     }
 
-    /** The port of the primary that a Sentinel names, if it also sees a replica that it could promote. */
-    private static String namedPrimaryPort(LocalServer sentinel) {
+    /** The port of the primary that a Sentinel reports, if it also sees a replica that it could promote; otherwise empty. */
+    private static String reportedPrimaryPort(LocalServer sentinel) {
         try {
             if (sentinel.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") instanceof List<?> address
                     && sentinel.command("SENTINEL", "REPLICAS", "mymaster") instanceof List<?> replicas
@@ -153,20 +153,22 @@ public final class ServerPoller implements AutoCloseable {
      * Whether one primary leads all data nodes of each shard, and all observers agree. Every Sentinel must name that primary and see a
      * replica that it could promote. Every cluster node must serve, reach all others, and name the same slot owners.
      */
-    public boolean isWhole() {
-        Map<String, Integer> ports = ports();
-        return observed.isWhole(ports) && disagreeing(ports).isEmpty();
+    public boolean isHealthy() {
+        Map<String, Integer> portsByNode = portsByNode();
+        return observed.isHealthy(portsByNode)
+                && disagreeingObservers(portsByNode).isEmpty();
     }
 
     /** The Sentinels or cluster nodes whose view differs from what the data nodes report about themselves. */
-    private List<String> disagreeing(Map<String, Integer> ports) {
+    private List<String> disagreeingObservers(Map<String, Integer> portsByNode) {
         Set<Integer> primaries = observed.primaries().stream()
-                .map(ports::get)
+                .map(portsByNode::get)
                 .filter(Objects::nonNull)
                 .collect(Collectors.toSet());
-        if (observed.count() > 1) {
-            return ports.keySet().stream()
-                    .filter(node -> !gossip.getOrDefault(node, Gossip.NONE).agrees(ports.size(), primaries))
+        if (observed.shardCount() > 1) {
+            return portsByNode.keySet().stream()
+                    .filter(node ->
+                            !clusterViews.getOrDefault(node, ClusterView.NONE).matches(portsByNode.size(), primaries))
                     .sorted()
                     .toList();
         }
@@ -175,41 +177,43 @@ public final class ServerPoller implements AutoCloseable {
                 .filter(name -> !primaries.stream()
                         .map(String::valueOf)
                         .toList()
-                        .equals(List.of(namedPorts.getOrDefault(name, ""))))
+                        .equals(List.of(primaryPortBySentinel.getOrDefault(name, ""))))
                 .toList();
     }
 
     /** An observer's name and, for a cluster node, its view. */
     private String describe(String node) {
-        Gossip view = gossip.get(node);
+        ClusterView view = clusterViews.get(node);
         return view == null
                 ? node
-                : node + " (" + view.nodes() + " nodes, owners of slots at " + view.owners() + ", " + view.trouble()
-                        + ")";
+                : node + " (" + view.nodeCount() + " nodes, owners of slots at " + view.ownerPorts() + ", "
+                        + view.problems() + ")";
     }
 
     /** Why the deployment has not recovered, in a few words. */
-    String trouble() {
-        Map<String, Integer> ports = ports();
-        if (observed.isWhole(ports)) {
+    String unhealthyReason() {
+        Map<String, Integer> portsByNode = portsByNode();
+        if (observed.isHealthy(portsByNode)) {
             return "not recovered as seen by "
-                    + disagreeing(ports).stream().map(this::describe).collect(Collectors.joining("; "));
+                    + disagreeingObservers(portsByNode).stream()
+                            .map(this::describe)
+                            .collect(Collectors.joining("; "));
         }
         List<String> replicas = observed.all().stream()
                 .flatMap(shard -> shard.nodes(NodeLane.State.REPLICA).stream())
                 .toList();
-        List<String> strays = observed.strays();
+        List<String> strays = observed.strayReplicas();
         return "the primaries are " + String.join(", ", observed.primaries()) + ", in step with them "
                 + String.join(", ", replicas)
                 + (strays.isEmpty() ? "" : ", and of another shard " + String.join(", ", strays));
     }
 
     /** Whether one primary leads all data nodes of this shard, as they report it themselves. */
-    boolean isWhole(int shard) {
-        return observed.isWhole(shard, ports());
+    boolean isHealthy(int shard) {
+        return observed.isHealthy(shard, portsByNode());
     }
 
-    private Map<String, Integer> ports() {
+    private Map<String, Integer> portsByNode() {
         return deployment.dataNodes().stream().collect(Collectors.toMap(LocalServer::name, LocalServer::port));
     }
 

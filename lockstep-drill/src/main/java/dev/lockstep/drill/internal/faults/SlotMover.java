@@ -14,38 +14,38 @@ import java.util.concurrent.locks.LockSupport;
  */
 public final class SlotMover {
     /** The neighbours of each slot with keys move too, so that a few hundred slots move. */
-    public static final int AROUND = 8;
+    public static final int SLOT_RADIUS = 8;
 
-    private static final int MOST = 300;
+    private static final int MAX_SLOTS = 300;
 
-    private static final long PAUSE_NANOS = 200_000_000;
-    private static final int TRIES = 300;
+    private static final long RETRY_DELAY_NANOS = 200_000_000;
+    private static final int MAX_ATTEMPTS = 300;
 
     private final FaultContext context;
-    private final Placement.Move move;
+    private final SlotPlacement.Move move;
 
     SlotMover(FaultContext context, Fault fault) {
         this.context = context;
-        int shards = context.observed().count();
+        int shards = context.observed().shardCount();
         int from = fault.shard(shards);
-        this.move = new Placement.Move(
-                slots(from, fault.pick()),
+        this.move = new SlotPlacement.Move(
+                chooseSlots(from, fault.selector()),
                 from,
-                fault.destination(shards),
-                context.clock().getAsLong(),
+                fault.destinationShard(shards),
+                context.nanoClock().getAsLong(),
                 Long.MAX_VALUE);
-        context.placement().begins(move);
+        context.placement().recordMoveStarted(move);
     }
 
     /** Every second slot with keys, at most, and those around it. */
-    private Set<Integer> slots(int from, int choice) {
+    private Set<Integer> chooseSlots(int from, int selector) {
         BitSet owned = context.placement().ownedBy(from);
         List<Integer> withKeys =
                 context.keySlots().stream().filter(owned::get).sorted().toList();
         Set<Integer> slots = new HashSet<>();
-        for (int i = choice % 2; i < withKeys.size() && slots.size() < MOST; i += 2) {
-            int middle = withKeys.get(i);
-            for (int slot = middle - AROUND; slot <= middle + AROUND; slot++) {
+        for (int i = selector % 2; i < withKeys.size() && slots.size() < MAX_SLOTS; i += 2) {
+            int keySlot = withKeys.get(i);
+            for (int slot = keySlot - SLOT_RADIUS; slot <= keySlot + SLOT_RADIUS; slot++) {
                 if (slot >= 0 && owned.get(slot)) {
                     slots.add(slot);
                 }
@@ -56,41 +56,43 @@ public final class SlotMover {
 
     /** The name of the move in a report. */
     String name() {
-        return move.slots().size() + " slots of shard " + (move.from() + 1);
+        return move.slots().size() + " slots of shard " + (move.fromShard() + 1);
     }
 
     /** Moves the slots, and returns when all have arrived. */
     void run() {
         List<Integer> slots = move.slots().stream().sorted().toList();
-        for (int tries = 1; ; tries++) {
+        for (int attempt = 1; ; attempt++) {
             try {
-                LocalServer from = context.primary(move.from());
-                LocalServer to = context.primary(move.to());
-                if (gather(slots, from, to)
+                LocalServer from = context.primary(move.fromShard());
+                LocalServer to = context.primary(move.toShard());
+                if (reclaimStraySlots(slots, from, to)
                         && context.deployment().moveSlots(from, to, slots).run()) {
-                    context.placement().ends(move, context.clock().getAsLong());
+                    context.placement()
+                            .recordMoveCompleted(move, context.nanoClock().getAsLong());
                     return;
                 }
             } catch (LocalRedisException e) {
-                if (tries == TRIES) {
+                if (attempt == MAX_ATTEMPTS) {
                     throw e;
                 }
             }
-            LockSupport.parkNanos(PAUSE_NANOS);
+            LockSupport.parkNanos(RETRY_DELAY_NANOS);
         }
     }
 
     /**
-     * Collects the slots from other owners. A target that dies before its replica hears of new slots comes back as the primary of just
-     * those slots. Once it loses them, it follows the node that replaced it.
+     * Moves to the target those slots that a third node owns. A target that dies before its replica learns of new slots comes back as the
+     * primary of just those slots. Once it loses them, it follows the node that replaced it.
      */
-    private boolean gather(List<Integer> slots, LocalServer from, LocalServer to) {
-        int[] ports = SlotOwners.ports(to);
+    private boolean reclaimStraySlots(List<Integer> slots, LocalServer from, LocalServer to) {
+        int[] ports = SlotOwners.ownerPorts(to);
         for (LocalServer node : context.deployment().dataNodes()) {
             List<Integer> owned =
                     slots.stream().filter(slot -> ports[slot] == node.port()).toList();
-            boolean elsewhere = !owned.isEmpty() && !node.equals(from) && !node.equals(to);
-            if (elsewhere && !context.deployment().moveSlots(node, to, owned).run()) {
+            boolean ownedByThirdNode = !owned.isEmpty() && !node.equals(from) && !node.equals(to);
+            if (ownedByThirdNode
+                    && !context.deployment().moveSlots(node, to, owned).run()) {
                 return false;
             }
         }

@@ -14,7 +14,7 @@ final class StrayReplicas {
     private final LocalDeployment deployment;
     private final ObservedShards observed;
     private final Consumer<String> progress;
-    private final Set<String> sent = new HashSet<>();
+    private final Set<String> reassigned = new HashSet<>();
 
     StrayReplicas(LocalDeployment deployment, ObservedShards observed, Consumer<String> progress) {
         this.deployment = deployment;
@@ -24,19 +24,19 @@ final class StrayReplicas {
 
     /** Call this regularly. */
     void tick() {
-        Set<String> strays = Set.copyOf(observed.strays());
-        sent.retainAll(strays);
+        Set<String> strays = Set.copyOf(observed.strayReplicas());
+        reassigned.retainAll(strays);
         for (String stray : strays) {
-            if (!sent.contains(stray)) {
-                observed.primaryId(observed.shardOf(stray)).ifPresent(primary -> send(stray, primary));
+            if (!reassigned.contains(stray)) {
+                observed.primaryId(observed.shardOf(stray)).ifPresent(primaryId -> reassign(stray, primaryId));
             }
         }
     }
 
-    private void send(String stray, String primary) {
+    private void reassign(String stray, String primaryId) {
         try {
-            deployment.server(stray).command("CLUSTER", "REPLICATE", primary);
-            sent.add(stray);
+            deployment.server(stray).command("CLUSTER", "REPLICATE", primaryId);
+            reassigned.add(stray);
             progress.accept(observed.label(stray) + " followed another shard: told to follow its own again");
         } catch (LocalRedisException e) {
             // The node is down, or does not know that primary yet. The next tick tries again.

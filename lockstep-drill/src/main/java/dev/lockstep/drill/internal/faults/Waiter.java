@@ -1,6 +1,6 @@
 package dev.lockstep.drill.internal.faults;
 
-import dev.lockstep.drill.internal.report.Words;
+import dev.lockstep.drill.internal.report.Formats;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -11,28 +11,28 @@ import java.util.function.LongSupplier;
 /**
  * Waits for conditions, with a time limit.
  *
- * @param clock nanoseconds since some moment
+ * @param nanoClock nanoseconds since some moment
  */
-public record Waiter(LongSupplier clock) {
+public record Waiter(LongSupplier nanoClock) {
 
-    private static final long LOOK_MILLIS = 20;
+    private static final long POLL_INTERVAL_MILLIS = 20;
 
     /** Returns whether the condition became true in time. A check that throws counts as false. */
-    public boolean holdsWithin(BooleanSupplier condition, Duration bound) throws InterruptedException {
-        long until = clock.getAsLong() + bound.toNanos();
-        while (!holdsNow(condition)) {
-            if (clock.getAsLong() >= until) {
+    public boolean tryAwait(BooleanSupplier condition, Duration timeout) throws InterruptedException {
+        long deadlineNanos = nanoClock.getAsLong() + timeout.toNanos();
+        while (!evaluate(condition)) {
+            if (nanoClock.getAsLong() >= deadlineNanos) {
                 return false;
             }
-            TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
+            TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL_MILLIS);
         }
         return true;
     }
 
-    /** @throws IllegalStateException if the condition does not become true in time; the message includes {@code what} */
-    public void await(BooleanSupplier condition, Duration bound, String what) throws InterruptedException {
-        if (!holdsWithin(condition, bound)) {
-            throw new IllegalStateException("Not within " + Words.duration(bound) + ": " + what);
+    /** @throws IllegalStateException if the condition does not become true in time; the message includes {@code description} */
+    public void await(BooleanSupplier condition, Duration timeout, String description) throws InterruptedException {
+        if (!tryAwait(condition, timeout)) {
+            throw new IllegalStateException("Not within " + Formats.duration(timeout) + ": " + description);
         }
     }
 
@@ -41,15 +41,15 @@ public record Waiter(LongSupplier clock) {
         try {
             return task.join();
         } catch (CompletionException e) {
-            throw e.getCause() instanceof RuntimeException why ? why : e;
+            throw e.getCause() instanceof RuntimeException cause ? cause : e;
         }
     }
 
-    private static boolean holdsNow(BooleanSupplier condition) {
+    private static boolean evaluate(BooleanSupplier condition) {
         try {
             return condition.getAsBoolean();
         } catch (RuntimeException e) {
-            return false; // during a failover there may be no server to ask
+            return false; // during a failover there may be no server to query
         }
     }
 }

@@ -18,35 +18,35 @@ public final class CallBuckets {
         UNCONFIRMED
     }
 
-    private static final long NANOS = 250_000_000;
+    private static final long BUCKET_NANOS = 250_000_000;
 
     private final Map<Series, int[]> counts = new EnumMap<>(Series.class);
-    private final int size;
+    private final int bucketCount;
 
     public CallBuckets(long lengthNanos) {
-        size = (int) (lengthNanos / NANOS) + 1;
+        bucketCount = (int) (lengthNanos / BUCKET_NANOS) + 1;
     }
 
     /** A moment before or after the drill counts for the first or the last bucket. */
-    public void count(Series series, long atNanos) {
-        buckets(series)[(int) Math.max(0, Math.min(size - 1, atNanos / NANOS))]++;
+    public void increment(Series series, long atNanos) {
+        buckets(series)[(int) Math.max(0, Math.min(bucketCount - 1, atNanos / BUCKET_NANOS))]++;
     }
 
     public Throughput throughput() {
         return new Throughput(
-                NANOS,
-                of(Series.READS),
-                of(Series.WRITES),
-                of(Series.FAILED),
-                of(Series.VIOLATIONS),
-                of(Series.UNCONFIRMED));
+                BUCKET_NANOS,
+                toList(Series.READS),
+                toList(Series.WRITES),
+                toList(Series.FAILED),
+                toList(Series.VIOLATIONS),
+                toList(Series.UNCONFIRMED));
     }
 
-    private List<Integer> of(Series series) {
+    private List<Integer> toList(Series series) {
         return Arrays.stream(buckets(series)).boxed().toList();
     }
 
     private int[] buckets(Series series) {
-        return counts.computeIfAbsent(series, unused -> new int[size]);
+        return counts.computeIfAbsent(series, unused -> new int[bucketCount]);
     }
 }

@@ -6,31 +6,32 @@ import dev.lockstep.sync.SyncProgress;
 import java.util.List;
 import java.util.Locale;
 
-/** The timeline of a drill of copies as one SVG: faults, the phase of the copy, how far it was behind, and the writes. */
+/** Renders the timeline of a copy drill as one SVG: the faults, the phase of the copy, its lag, and the write rate. */
 public final class CopyPicture {
-    private static final double BANDS = 34;
-    private static final double PHASES = 40;
-    private static final double LANE = 20;
-    private static final double CHART = 110;
-    private static final double LAG = 96;
-    private static final double WRITES = 252;
-    private static final double BOTTOM = WRITES + CHART;
+    private static final double FAULT_BANDS_TOP = 34;
+    private static final double PHASES_TOP = 40;
+    private static final double LANE_HEIGHT = 20;
+    private static final double CHART_HEIGHT = 110;
+    private static final double LAG_TOP = 96;
+    private static final double WRITES_TOP = 252;
+    private static final double BOTTOM = WRITES_TOP + CHART_HEIGHT;
     private static final int BUCKETS = 160;
 
     private final CopyResult result;
-    private final long length;
+    private final long lengthNanos;
     private final Markup svg = new Markup();
     private final TimeAxis axis;
 
     private CopyPicture(CopyResult result) {
         this.result = result;
         List<Sample> samples = result.samples();
-        long last = samples.isEmpty() ? 1 : samples.get(samples.size() - 1).atNanos();
-        this.length = Math.max(1, Math.max(result.lengthNanos(), last));
-        this.axis = new TimeAxis(svg, length, BOTTOM);
+        long lastSampleNanos =
+                samples.isEmpty() ? 1 : samples.get(samples.size() - 1).atNanos();
+        this.lengthNanos = Math.max(1, Math.max(result.lengthNanos(), lastSampleNanos));
+        this.axis = new TimeAxis(svg, lengthNanos, BOTTOM);
     }
 
-    public static String of(CopyResult result) {
+    public static String render(CopyResult result) {
         return new CopyPicture(result).draw();
     }
 
@@ -50,96 +51,110 @@ public final class CopyPicture {
                         + " font-size=\"12.5\">",
                 TimeAxis.WIDTH, BOTTOM + 26);
         axis.draw();
-        faults();
-        phases();
-        lag();
-        writes();
+        drawFaults();
+        drawPhases();
+        drawLag();
+        drawWriteRate();
         return svg.add("</svg>").toString();
     }
 
-    private void faults() {
+    private void drawFaults() {
         for (int i = 0; i < result.struck().size(); i++) {
-            CopyResult.Struck one = result.struck().get(i);
-            svg.add("<g><title>%s: %s</title>", one.fault().id(), one.victim());
-            axis.fault(BANDS, one.fromNanos(), one.healedNanos(), one.wholeNanos());
-            axis.badge(axis.x(one.fromNanos()), i + 1);
+            CopyResult.Struck injected = result.struck().get(i);
+            svg.add("<g><title>%s: %s</title>", injected.fault().id(), injected.victim());
+            axis.drawFault(FAULT_BANDS_TOP, injected.fromNanos(), injected.healedNanos(), injected.wholeNanos());
+            axis.drawBadge(axis.x(injected.fromNanos()), i + 1);
             svg.add("</g>");
         }
         result.kills().forEach(kill -> {
-            double at = axis.x(kill.atNanos());
+            double x = axis.x(kill.atNanos());
             svg.add(
                     "<line x1=\"%.1f\" x2=\"%.1f\" y1=\"30\" y2=\"%.1f\" stroke=\"var(--fault)\""
                             + " stroke-width=\"1.4\"><title>a copier killed</title></line>",
-                    at, at, BOTTOM);
+                    x, x, BOTTOM);
         });
     }
 
-    private void phases() {
-        svg.add("<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\">phase</text>", TimeAxis.LEFT - 10, PHASES + 14);
+    private void drawPhases() {
+        svg.add("<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\">phase</text>", TimeAxis.LEFT - 10, PHASES_TOP + 14);
         List<Sample> samples = result.samples();
         for (int i = 0; i < samples.size(); i++) {
-            long until = i + 1 < samples.size() ? samples.get(i + 1).atNanos() : length;
+            long untilNanos = i + 1 < samples.size() ? samples.get(i + 1).atNanos() : lengthNanos;
             svg.add(
                     "<rect x=\"%.1f\" y=\"%.1f\" width=\"%.2f\" height=\"%.1f\" fill=\""
                             + fill(samples.get(i).phase()) + "\"/>",
                     axis.x(samples.get(i).atNanos()),
-                    PHASES,
-                    axis.x(until) - axis.x(samples.get(i).atNanos()),
-                    LANE);
+                    PHASES_TOP,
+                    axis.x(untilNanos) - axis.x(samples.get(i).atNanos()),
+                    LANE_HEIGHT);
         }
     }
 
-    private void lag() {
-        double most = Math.max(
+    private void drawLag() {
+        double maxLagBytes = Math.max(
                 1, result.samples().stream().mapToLong(Sample::lagBytes).max().orElse(1));
         StringBuilder points = new StringBuilder();
         for (Sample sample : result.samples()) {
-            point(points, axis.x(sample.atNanos()), LAG + CHART - sample.lagBytes() / most * CHART);
+            appendPoint(
+                    points,
+                    axis.x(sample.atNanos()),
+                    LAG_TOP + CHART_HEIGHT - sample.lagBytes() / maxLagBytes * CHART_HEIGHT);
         }
-        chart(LAG, "behind", Words.number(Math.round(most / 1024)) + " KiB", "var(--bad)", points.toString());
+        drawChart(
+                LAG_TOP,
+                "behind",
+                Formats.number(Math.round(maxLagBytes / 1024)) + " KiB",
+                "var(--bad)",
+                points.toString());
     }
 
     /** Acknowledged writes per second, each bucket from the first and last count in it. */
-    private void writes() {
+    private void drawWriteRate() {
         double[] rates = new double[BUCKETS];
         List<Sample> samples = result.samples();
         for (int i = 1; i < samples.size(); i++) {
             Sample before = samples.get(i - 1);
-            Sample now = samples.get(i);
-            double rate = (now.writes() - before.writes()) * 1e9 / Math.max(1, now.atNanos() - before.atNanos());
-            for (int bucket = bucket(before.atNanos()); bucket <= bucket(now.atNanos()); bucket++) {
+            Sample current = samples.get(i);
+            double rate =
+                    (current.writes() - before.writes()) * 1e9 / Math.max(1, current.atNanos() - before.atNanos());
+            for (int bucket = bucket(before.atNanos()); bucket <= bucket(current.atNanos()); bucket++) {
                 rates[bucket] = rate;
             }
         }
-        double most = 1;
+        double maxRate = 1;
         for (double rate : rates) {
-            most = Math.max(most, rate);
+            maxRate = Math.max(maxRate, rate);
         }
         StringBuilder points = new StringBuilder();
         for (int i = 0; i < BUCKETS; i++) {
-            point(points, axis.x(length * i / BUCKETS), WRITES + CHART - rates[i] / most * (CHART - 20));
+            appendPoint(
+                    points,
+                    axis.x(lengthNanos * i / BUCKETS),
+                    WRITES_TOP + CHART_HEIGHT - rates[i] / maxRate * (CHART_HEIGHT - 20));
         }
-        chart(WRITES, "writes", Words.number(Math.round(most)) + " /s", "var(--write)", points.toString());
+        drawChart(WRITES_TOP, "writes", Formats.number(Math.round(maxRate)) + " /s", "var(--write)", points.toString());
     }
 
     private int bucket(long nanos) {
-        return (int) Math.min(BUCKETS - 1, Math.max(0, nanos * BUCKETS / length));
+        return (int) Math.min(BUCKETS - 1, Math.max(0, nanos * BUCKETS / lengthNanos));
     }
 
-    private static void point(StringBuilder points, double x, double y) {
+    private static void appendPoint(StringBuilder points, double x, double y) {
         points.append(String.format(Locale.ROOT, "%.1f,%.1f ", x, y));
     }
 
-    private void chart(double top, String name, String most, String stroke, String points) {
-        svg.add("<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\">%s</text>", TimeAxis.LEFT - 10, top + CHART / 2, name);
+    private void drawChart(double top, String name, String maxLabel, String stroke, String points) {
+        svg.add(
+                "<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\">%s</text>",
+                TimeAxis.LEFT - 10, top + CHART_HEIGHT / 2, name);
         svg.add(
                 "<text x=\"%.0f\" y=\"%.1f\" text-anchor=\"end\" font-size=\"11\">up to %s</text>",
-                TimeAxis.LEFT - 10, top + CHART / 2 + 16, most);
+                TimeAxis.LEFT - 10, top + CHART_HEIGHT / 2 + 16, maxLabel);
         svg.add(
                 "<polyline fill=\"none\" stroke=\"" + stroke + "\" stroke-width=\"1.5\" points=\"%s\"/>",
                 points.strip());
         svg.add(
                 "<line x1=\"%.0f\" x2=\"%.0f\" y1=\"%.1f\" y2=\"%.1f\" stroke=\"var(--line)\"/>",
-                TimeAxis.LEFT, TimeAxis.RIGHT, top + CHART, top + CHART);
+                TimeAxis.LEFT, TimeAxis.RIGHT, top + CHART_HEIGHT, top + CHART_HEIGHT);
     }
 }

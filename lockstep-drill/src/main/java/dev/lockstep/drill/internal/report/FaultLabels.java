@@ -8,39 +8,41 @@ import java.util.function.Function;
 /** Places the names of faults above a time axis, so that they do not overlap. */
 public final class FaultLabels {
     /** A generous width of one letter, since the reader's fonts are unknown. */
-    private static final double LETTER = 7.2;
+    private static final double LETTER_WIDTH = 7.2;
 
-    private static final double LARGE_LETTER = 11.5;
-    private static final int MOST_LINES = 3;
+    private static final double LARGE_LETTER_WIDTH = 11.5;
+    private static final int MAX_LINES = 3;
 
     /**
-     * @param x where it begins
-     * @param end where it ends at the latest
-     * @param line from 0, the one next to the axis
+     * One positioned label.
+     *
+     * @param x its left edge
+     * @param end an upper bound of its right edge
+     * @param line its line, from 0 next to the axis
      * @param fitsLarge whether it also fits on a small screen, where letters are larger
      */
     public record Label(FaultWindow fault, String text, double x, double end, int line, boolean fitsLarge) {}
 
     private final List<Label> all = new ArrayList<>();
 
-    /** @param right where names must end */
+    /** @param right the x coordinate that no label may exceed */
     public FaultLabels(List<FaultWindow> faults, Function<FaultWindow, String> name, TimeAxis axis, double right) {
-        double[] ends = new double[MOST_LINES];
-        double largeEnd = 0;
+        double[] lineEnds = new double[MAX_LINES];
+        double previousLargeEnd = 0;
         for (FaultWindow fault : faults) {
             String text = name.apply(fault);
             int letters = text.length();
-            double x = Math.min(axis.x(fault.fromNanos()), right - letters * LETTER);
+            double x = Math.min(axis.x(fault.fromNanos()), right - letters * LETTER_WIDTH);
             int line = 0;
-            while (line < MOST_LINES && ends[line] > x) {
+            while (line < MAX_LINES && lineEnds[line] > x) {
                 line++;
             }
-            if (line < MOST_LINES) {
-                double large = x + letters * LARGE_LETTER;
-                boolean fitsLarge = line == 0 && largeEnd <= x && large <= right;
-                largeEnd = fitsLarge ? large : largeEnd;
-                ends[line] = x + letters * LETTER;
-                all.add(new Label(fault, text, x, ends[line], line, fitsLarge));
+            if (line < MAX_LINES) {
+                double endWhenLarge = x + letters * LARGE_LETTER_WIDTH;
+                boolean fitsLarge = line == 0 && previousLargeEnd <= x && endWhenLarge <= right;
+                previousLargeEnd = fitsLarge ? endWhenLarge : previousLargeEnd;
+                lineEnds[line] = x + letters * LETTER_WIDTH;
+                all.add(new Label(fault, text, x, lineEnds[line], line, fitsLarge));
             }
         }
     }
@@ -50,7 +52,7 @@ public final class FaultLabels {
         return all;
     }
 
-    public int lines() {
+    public int lineCount() {
         return all.stream().mapToInt(label -> label.line() + 1).max().orElse(0);
     }
 }

@@ -9,19 +9,23 @@ import dev.lockstep.drill.Verdict;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The result of a drill in two sentences. */
+/**
+ * Builds the summary sentences of a client drill's report. A <em>control</em> is a client that runs only for comparison. The <em>guard</em>
+ * is a start script that keeps a primary from returning empty and wiping its replicas.
+ */
 public final class Headline {
-    public static final String WIPED = "The replicas copied a primary that came back empty. No client can prevent that;"
-            + " the guard can (docs/guard.md).";
+    public static final String EMPTY_PRIMARY_NOTE =
+            "The replicas copied a primary that came back empty. No client can prevent that;"
+                    + " the guard can (docs/guard.md).";
 
     private Headline() {}
 
     /** The verdict on the client under test, in one sentence. */
     public static String of(DrillResult result) {
         ClientResult client = result.clients().get(0);
-        String calls = Words.number(client.figures().calls()) + " calls through "
-                + Words.count(result.faults().size(), "fault") + failovers(result) + ".";
-        return inShort(result)
+        String calls = Formats.number(client.figures().calls()) + " calls through "
+                + Formats.count(result.faults().size(), "fault") + failoverSuffix(result) + ".";
+        return verdictPhrase(result)
                 + switch (result.verdict().kind()) {
                     case VALID -> ": " + calls;
                     case INVALID -> " in " + calls;
@@ -30,16 +34,16 @@ public final class Headline {
     }
 
     /** The first words of {@link #of}, which give the verdict. */
-    public static String inShort(DrillResult result) {
+    public static String verdictPhrase(DrillResult result) {
         ClientResult client = result.clients().get(0);
         if (serversLostWrites(result)) {
             return "Without the guard, the servers lost "
-                    + Words.count(client.figures().lost(), "write");
+                    + Formats.count(client.figures().lost(), "write");
         }
         return switch (result.verdict().kind()) {
             case VALID ->
                 client.name() + " kept every promise" + (client.notJudged().isEmpty() ? "" : " that it made here");
-            case INVALID -> client.name() + " broke " + Words.count(client.violations(), "promise");
+            case INVALID -> client.name() + " broke " + Formats.count(client.violations(), "promise");
             case UNKNOWN -> "The drill did not see enough";
         };
     }
@@ -63,31 +67,32 @@ public final class Headline {
                     result.verdict().reasons().stream().map(r -> r + ".").toList());
         }
         if (serversLostWrites(result)) {
-            sentences.add(WIPED);
+            sentences.add(EMPTY_PRIMARY_NOTE);
         }
-        sentences.add(controls(result));
+        sentences.add(describeControls(result));
         return String.join(" ", sentences).strip();
     }
 
     /** The result of each control in one sentence; empty if there was no control. */
-    public static String controls(DrillResult result) {
+    public static String describeControls(DrillResult result) {
         List<String> sentences = new ArrayList<>();
         for (ClientResult control : result.clients().subList(1, result.clients().size())) {
-            List<String> seen = new ArrayList<>();
+            List<String> observations = new ArrayList<>();
             for (Finding finding : control.findings()) {
                 if (!finding.violations().isEmpty()) {
-                    seen.add(Words.number(finding.violations().size()) + " × "
+                    observations.add(Formats.number(finding.violations().size()) + " × "
                             + finding.anomaly().title());
                 }
             }
-            seen.add(Words.count(control.figures().callsFailed(), "failed call"));
-            seen.add(Words.millis(control.figures().writes().stall()) + " without a write");
-            sentences.add(control.name() + ", at the same time on the same servers: " + String.join(", ", seen) + ".");
+            observations.add(Formats.count(control.figures().callsFailed(), "failed call"));
+            observations.add(Formats.millis(control.figures().writes().stall()) + " without a write");
+            sentences.add(control.name() + ", at the same time on the same servers: " + String.join(", ", observations)
+                    + ".");
         }
         return String.join(" ", sentences);
     }
 
-    private static String failovers(DrillResult result) {
-        return result.failovers() == 0 ? "" : " and " + Words.count(result.failovers(), "failover");
+    private static String failoverSuffix(DrillResult result) {
+        return result.failovers() == 0 ? "" : " and " + Formats.count(result.failovers(), "failover");
     }
 }

@@ -2,7 +2,7 @@ package dev.lockstep.drill.internal.report;
 
 import java.util.Locale;
 
-/** Text of SVG and HTML, built piece by piece; everything that is not markup is escaped. */
+/** A builder of SVG and HTML text that escapes its string arguments. */
 public final class Markup {
     private final StringBuilder text = new StringBuilder();
 
@@ -10,13 +10,13 @@ public final class Markup {
     public Markup add(String markup, Object... arguments) {
         Object[] safe = new Object[arguments.length];
         for (int i = 0; i < arguments.length; i++) {
-            safe[i] = arguments[i] instanceof String string ? escaped(string) : arguments[i];
+            safe[i] = arguments[i] instanceof String string ? escape(string) : arguments[i];
         }
         text.append(String.format(Locale.ROOT, markup, safe)).append('\n');
         return this;
     }
 
-    static String escaped(String text) {
+    static String escape(String text) {
         return text.replace("&", "&amp;")
                 .replace("<", "&lt;")
                 .replace(">", "&gt;")

@@ -15,54 +15,55 @@ import java.util.function.ToLongFunction;
  */
 public final class ResultTable<T> {
 
-    /** The cell of a promise that was not made. */
+    /** The cell text for a guarantee that the client does not support. */
     public static final String NOT_JUDGED = "not judged";
 
-    /** @param meaning what a page says below the title; empty if the title is enough */
+    /** @param meaning the explanation below the title in HTML; empty if the title is enough */
     private record Line(Row row, String meaning) {}
 
     private final List<T> columns;
-    private final Function<T, String> name;
+    private final Function<T, String> columnName;
     private final List<Line> lines = new ArrayList<>();
 
     /** A table without verdicts, for text only. */
-    public ResultTable(List<T> columns, Function<T, String> name) {
+    public ResultTable(List<T> columns, Function<T, String> columnName) {
         this.columns = columns;
-        this.name = name;
+        this.columnName = columnName;
     }
 
-    public ResultTable(List<T> columns, Function<T, String> name, Function<T, Verdict> verdict) {
-        this(columns, name);
+    public ResultTable(List<T> columns, Function<T, String> columnName, Function<T, Verdict> verdict) {
+        this(columns, columnName);
         Function<T, Verdict.Kind> kind = verdict.andThen(Verdict::kind);
-        finding("verdict", "", kind.andThen(Verdict.Kind::name), column -> kind.apply(column) == Verdict.Kind.INVALID);
+        addFinding(
+                "verdict", "", kind.andThen(Verdict.Kind::name), column -> kind.apply(column) == Verdict.Kind.INVALID);
     }
 
     /** Adds a row that counts for the verdict. */
-    public void finding(String title, String meaning, Function<T, String> cell, Predicate<T> isBad) {
+    public void addFinding(String title, String meaning, Function<T, String> cell, Predicate<T> isBad) {
         lines.add(new Line(
                 new Row(title, cells(cell), columns.stream().map(isBad::test).toList()), meaning));
     }
 
     /** Adds a row that was only measured. Spaces before the title indent it. */
-    public void figure(String title, Function<T, String> cell) {
-        figure(title, "", cell);
+    public void addStatistic(String title, Function<T, String> cell) {
+        addStatistic(title, "", cell);
     }
 
-    public void figure(String title, String meaning, Function<T, String> cell) {
-        finding(title, meaning, cell, column -> false);
+    public void addStatistic(String title, String meaning, Function<T, String> cell) {
+        addFinding(title, meaning, cell, column -> false);
     }
 
-    /** As {@link #figure}, for a number. */
-    public void count(String title, ToLongFunction<T> count) {
-        count(title, "", count);
+    /** As {@link #addStatistic}, for a number. */
+    public void addCount(String title, ToLongFunction<T> count) {
+        addCount(title, "", count);
     }
 
-    public void count(String title, String meaning, ToLongFunction<T> count) {
-        figure(title, meaning, column -> Words.number(count.applyAsLong(column)));
+    public void addCount(String title, String meaning, ToLongFunction<T> count) {
+        addStatistic(title, meaning, column -> Formats.number(count.applyAsLong(column)));
     }
 
-    List<String> names() {
-        return cells(name);
+    List<String> columnNames() {
+        return cells(columnName);
     }
 
     List<String> cells(Function<T, String> cell) {
@@ -76,9 +77,9 @@ public final class ResultTable<T> {
     /** The rows as text of a fixed width, below the names of their columns. */
     public String text() {
         List<List<String>> grid = new ArrayList<>();
-        List<String> head = new ArrayList<>(List.of(""));
-        head.addAll(names());
-        grid.add(head);
+        List<String> header = new ArrayList<>(List.of(""));
+        header.addAll(columnNames());
+        grid.add(header);
         for (Row row : rows()) {
             List<String> line = new ArrayList<>(List.of(row.title()));
             line.addAll(row.cells());
@@ -89,8 +90,8 @@ public final class ResultTable<T> {
             for (int column = 0; column < line.size(); column++) {
                 int width = width(grid, column);
                 String cell = line.get(column);
-                String gap = " ".repeat(width - cell.length());
-                text.append(column == 0 ? "  " + cell + gap : "   " + gap + cell);
+                String padding = " ".repeat(width - cell.length());
+                text.append(column == 0 ? "  " + cell + padding : "   " + padding + cell);
             }
             text.append('\n');
         }
@@ -104,7 +105,7 @@ public final class ResultTable<T> {
     public String html() {
         Markup html = new Markup();
         html.add("<tr><th></th>");
-        names().forEach(column -> html.add("<th>%s</th>", column));
+        columnNames().forEach(column -> html.add("<th>%s</th>", column));
         html.add("</tr>");
         for (int i = 0; i < lines.size(); i++) {
             Line line = lines.get(i);

@@ -1,6 +1,4 @@
-/**
- * Puts results into words, tables, pages and pictures. Knows no server. Begin at {@code ReportPage}.
- */
+/** Renders drill results as text, tables, HTML pages and SVG. It never contacts a server. Start reading at {@code ReportPage}. */
 @NullMarked
 package dev.lockstep.drill.internal.report;
 

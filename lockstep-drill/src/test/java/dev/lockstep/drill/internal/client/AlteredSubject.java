@@ -4,20 +4,20 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 
 /** Plain Lettuce in sessions that do something wrong. */
-final class AlteredSubject implements Subject {
-    private final LettuceSubject lettuce;
+final class AlteredSubject implements ClientAdapter {
+    private final LettuceAdapter lettuce;
     private final String name;
     private final UnaryOperator<Session> alteration;
 
     AlteredSubject(Context context, String name, UnaryOperator<Session> alteration) {
-        this.lettuce = new LettuceSubject(context);
+        this.lettuce = new LettuceAdapter(context);
         this.name = name;
         this.alteration = alteration;
     }
 
     @Override
-    public Session session(Actor actor) {
-        return alteration.apply(lettuce.session(actor));
+    public Session openSession(Actor actor) {
+        return alteration.apply(lettuce.openSession(actor));
     }
 
     @Override
@@ -31,8 +31,8 @@ final class AlteredSubject implements Subject {
     }
 
     @Override
-    public CallOutcome outcome(RuntimeException failure) {
-        return lettuce.outcome(failure);
+    public CallOutcome classifyFailure(RuntimeException failure) {
+        return lettuce.classifyFailure(failure);
     }
 
     @Override

@@ -108,7 +108,8 @@ class ApplicationPausesTest {
                 .slowly(Op.WRITE, REGISTER, 2, 20, ends + 5)
                 .history();
 
-        Figures.Times writes = Measurement.figures(history, millis(ends + 6), 0).writes();
+        Figures.Times writes =
+                ClientStatistics.figures(history, millis(ends + 6), 0).writes();
 
         assertThat(writes.longest()).isEqualTo(millis(15));
         assertThat(writes.stall()).isEqualTo(millis(24));

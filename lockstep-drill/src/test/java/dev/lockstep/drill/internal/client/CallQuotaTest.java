@@ -6,14 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.internal.faults.CallCount;
-import dev.lockstep.drill.internal.faults.Placement;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class CallQuotaTest {
 
     private CallCount count = new CallCount("client", 0, 0, 0);
-    private final CallQuota quota = new CallQuota(() -> count, Placement.of(new int[] {0, 1}, 2), 4);
+    private final CallQuota quota = new CallQuota(() -> count, SlotPlacement.of(new int[] {0, 1}, 2), 4);
 
     /** The fault strikes shard 0 at 1 s. */
     private boolean needsMore(long nowMillis, long countedAtMillis, long inShard, long elsewhere) {

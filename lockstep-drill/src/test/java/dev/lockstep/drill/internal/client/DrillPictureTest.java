@@ -10,10 +10,10 @@ import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.internal.faults.FaultTable;
 import dev.lockstep.drill.internal.report.FaultLabels;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.drill.internal.report.Headline;
 import dev.lockstep.drill.internal.report.Markup;
 import dev.lockstep.drill.internal.report.TimeAxis;
-import dev.lockstep.drill.internal.report.Words;
 import java.io.StringReader;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -53,7 +53,7 @@ class DrillPictureTest {
     @Test
     void namesTheFaultsAndWhatEachClientMet() throws Exception {
         ClientResult control = result.clients().get(1);
-        int stale = ClientTable.count(control, Anomaly.OWN_WRITE_NOT_READ);
+        int stale = ClientTable.violationCount(control, Anomaly.OWN_WRITE_NOT_READ);
 
         assertThat(stale).isPositive();
         assertThat(texts(result, "text"))
@@ -61,7 +61,7 @@ class DrillPictureTest {
                 .containsSubsequence("Lockstep", "0 stale reads", "1.6 s without a write", "0 calls failed")
                 .containsSubsequence(
                         "Plain Lettuce",
-                        Words.number(stale) + " stale reads",
+                        Formats.number(stale) + " stale reads",
                         "6.8 s without a write",
                         "13 calls failed");
     }
@@ -103,7 +103,7 @@ class DrillPictureTest {
                 .toList();
         TimeAxis axis = new TimeAxis(new Markup(), result.lengthNanos(), 0, 200, 780);
         List<FaultLabels.Label> labels =
-                new FaultLabels(faults, fault -> FaultTable.of(fault.kind()).inShort(), axis, 780).all();
+                new FaultLabels(faults, fault -> FaultTable.of(fault.kind()).shortName(), axis, 780).all();
 
         assertThat(labels).hasSizeGreaterThan(8);
         for (FaultLabels.Label label : labels) {

@@ -79,7 +79,8 @@ class LossCheckerTest {
                 .containsExactly(Anomaly.LOSS_MADE_UP);
         assertThat(script().reportedLost(Script.LIST, 1).failover(45, 46).judgedBy(new LossChecker(List.of())))
                 .isEmpty();
-        assertThat(Measurement.figures(script().reportedLost(Script.LIST, 1).history(), 1_000, 0)
+        assertThat(ClientStatistics.figures(
+                                script().reportedLost(Script.LIST, 1).history(), 1_000, 0)
                         .toldThere())
                 .isEqualTo(1);
     }

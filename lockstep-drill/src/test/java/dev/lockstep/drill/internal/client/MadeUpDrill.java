@@ -8,7 +8,7 @@ import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.NodeLane;
-import dev.lockstep.drill.internal.faults.Placement;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -122,7 +122,7 @@ public final class MadeUpDrill {
         }
         ClientReports reports = new ClientReports(List.of(), Map.of(), List.of(), asks, Map.of());
         ClientHistory history = new ClientHistory(
-                keys, calls, reports, List.of(), finals, Placement.single(), new ApplicationPauses(List.of()));
+                keys, calls, reports, List.of(), finals, SlotPlacement.single(), new ApplicationPauses(List.of()));
         return ClientJudge.judge(
                 name,
                 List.of("timeout 5s", "socketTimeout 500ms"),

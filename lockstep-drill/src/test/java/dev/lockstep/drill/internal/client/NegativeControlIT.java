@@ -23,11 +23,11 @@ import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.Violation;
 import dev.lockstep.drill.internal.faults.ObservedShards;
-import dev.lockstep.drill.internal.faults.Placement;
 import dev.lockstep.drill.internal.faults.PrimaryChange;
 import dev.lockstep.drill.internal.faults.Schedule;
 import dev.lockstep.drill.internal.faults.ServerPoller;
 import dev.lockstep.drill.internal.faults.SlotOwners;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import dev.lockstep.local.LinkConnection;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -73,7 +73,7 @@ class NegativeControlIT {
     }
 
     private static int count(ClientResult client, Anomaly anomaly) {
-        return ClientTable.count(client, anomaly);
+        return ClientTable.violationCount(client, anomaly);
     }
 
     @Tag("full")
@@ -114,7 +114,7 @@ class NegativeControlIT {
         while (Schedule.of(DrillFixtures.settings(SENTINEL, seed, SECONDS_OF_LOAD, FaultKind.CUT_PRIMARY_REPLICA))
                         .steps()
                         .stream()
-                        .map(step -> step.fault().pick() % 2)
+                        .map(step -> step.fault().selector() % 2)
                         .distinct()
                         .count()
                 < 2) {
@@ -124,7 +124,11 @@ class NegativeControlIT {
     }
 
     private static ClientResult drilled(
-            DrillSettings.Topology topology, Subject.Connector client, long timeoutMillis, long seed, FaultKind fault)
+            DrillSettings.Topology topology,
+            ClientAdapter.Connector client,
+            long timeoutMillis,
+            long seed,
+            FaultKind fault)
             throws InterruptedException {
         DrillSettings settings = DrillFixtures.settings(topology, seed, SECONDS_OF_LOAD, fault)
                 .withLoad(new DrillSettings.Load(16, 800, Duration.ofMillis(timeoutMillis)));
@@ -134,7 +138,7 @@ class NegativeControlIT {
     }
 
     /** Makes a call once more if it was not answered in time, as many applications do. */
-    private record Repeating(Subject.Session session) implements Subject.Session {
+    private record Repeating(ClientAdapter.Session session) implements ClientAdapter.Session {
 
         private static <T> T repeated(Supplier<T> call) {
             for (int i = 0; i < 20; i++) {
@@ -172,7 +176,7 @@ class NegativeControlIT {
     }
 
     /** Keeps what it has read for a second, as many applications do. */
-    private record Keeping(Subject.Session session, Map<String, Kept> kept) implements Subject.Session {
+    private record Keeping(ClientAdapter.Session session, Map<String, Kept> kept) implements ClientAdapter.Session {
 
         private record Kept(@Nullable String value, long since) {}
 
@@ -224,7 +228,7 @@ class NegativeControlIT {
     void findsAClientThatForgetsItsTokenAtAFailover(DrillSettings.Topology topology) {
         try (LocalDeployment redis = servers(topology)) {
             ObservedShards observed = new ObservedShards(Schedule.shards(topology));
-            Placement placement = SlotOwners.number(redis, observed);
+            SlotPlacement placement = SlotOwners.assignShards(redis, observed);
             ServerPoller watch = new ServerPoller(redis, observed, this::now);
             RollbackLog told = new RollbackLog();
             AtomicReference<@Nullable Failover> failover = new AtomicReference<>();
@@ -236,7 +240,7 @@ class NegativeControlIT {
 
                 @Override
                 public void onRollback(Rollback rollback) {
-                    told.reported(rollback.session(), observed.shardNamed(rollback.shard()), now());
+                    told.onRollback(rollback.session(), observed.shardNamed(rollback.shard()), now());
                 }
             };
             try (watch;
@@ -244,10 +248,10 @@ class NegativeControlIT {
                             Lockstep.builder(redis.uri()).listener(listener).connect()) {
                 await().atMost(10, SECONDS).until(() -> {
                     watch.tick();
-                    return watch.isWhole();
+                    return watch.isHealthy();
                 });
                 Session session = cache.newSession();
-                told.began(session, 0, now());
+                told.onSessionStarted(session, 0, now());
                 write(session.primary(), 1);
                 LocalServer primary = redis.primary(REGISTER.slot());
                 redis.replicas(primary)
@@ -255,15 +259,16 @@ class NegativeControlIT {
                 write(session.primary(), 2);
                 primary.kill();
                 // The connection is gone, and with it what the session had seen: no token is carried over.
-                told.ended(session, now());
+                told.onSessionEnded(session, now());
                 Session forgetful = cache.newSession();
-                told.began(forgetful, 0, now());
+                told.onSessionStarted(forgetful, 0, now());
                 await().atMost(30, SECONDS).until(() -> failover.get() != null);
                 read(forgetful.primary());
 
-                await().atMost(10, SECONDS).until(() -> observed.changes().size() == 1);
+                await().atMost(10, SECONDS)
+                        .until(() -> observed.primaryChanges().size() == 1);
                 LocalServer next = redis.primary(REGISTER.slot());
-                ClientHistory history = history(told.all(), observed.changes(), next, placement);
+                ClientHistory history = history(told.rollbacks(), observed.primaryChanges(), next, placement);
                 assertThat(found(new SessionChecker(), history)).containsExactly(Anomaly.ROLLBACK_NOT_REPORTED);
             }
         }
@@ -282,13 +287,13 @@ class NegativeControlIT {
                 Op.WRITE,
                 REGISTER,
                 sequence,
-                () -> view.sync().set(REGISTER.name(), WorkloadKeys.value(REGISTER, sequence)));
+                () -> view.sync().set(REGISTER.name(), WorkloadKeys.formatValue(REGISTER, sequence)));
         made(Op.APPEND, LIST, sequence, () -> view.sync().rpush(LIST.name(), "" + sequence));
     }
 
     private void read(View<String, String> view) {
         long invoked = now();
-        long value = WorkloadKeys.sequence(REGISTER, view.sync().get(REGISTER.name()));
+        long value = WorkloadKeys.parseSequence(REGISTER, view.sync().get(REGISTER.name()));
         calls.add(new RecordedCall(ACTOR, Op.READ_PRIMARY, REGISTER.id(), value, invoked, now(), CallOutcome.OK));
     }
 
@@ -296,22 +301,24 @@ class NegativeControlIT {
         long invoked = now();
         Throwable failure = catchThrowable(call::run);
         CallOutcome outcome =
-                failure == null ? CallOutcome.OK : LettuceSubject.lettuceOutcome((RuntimeException) failure);
+                failure == null ? CallOutcome.OK : LettuceAdapter.classifyLettuceFailure((RuntimeException) failure);
         calls.add(new RecordedCall(ACTOR, op, key.id(), value, invoked, now(), outcome));
     }
 
     private ClientHistory history(
-            List<ReportedRollback> told, List<PrimaryChange> changes, LocalServer primary, Placement placement) {
+            List<ReportedRollback> told, List<PrimaryChange> changes, LocalServer primary, SlotPlacement placement) {
         Map<Integer, long[]> finals = new HashMap<>();
         if (primary.command("LRANGE", LIST.name(), "0", "-1") instanceof List<?> elements) {
             finals.put(
                     LIST.id(),
                     elements.stream()
-                            .mapToLong(element -> WorkloadKeys.number(String.valueOf(element)))
+                            .mapToLong(element -> WorkloadKeys.parseNumber(String.valueOf(element)))
                             .toArray());
         }
         Object held = primary.command("GET", REGISTER.name());
-        finals.put(REGISTER.id(), new long[] {WorkloadKeys.sequence(REGISTER, held == null ? null : held.toString())});
+        finals.put(
+                REGISTER.id(),
+                new long[] {WorkloadKeys.parseSequence(REGISTER, held == null ? null : held.toString())});
         return new ClientHistory(
                 KEYS.keys(),
                 calls,
@@ -355,7 +362,7 @@ class NegativeControlIT {
                 wires.get(0).release();
                 await().atMost(10, SECONDS).until(() -> get(second.sync()) == 1);
 
-                ClientHistory history = history(List.of(), List.of(), primary, Placement.single());
+                ClientHistory history = history(List.of(), List.of(), primary, SlotPlacement.single());
                 assertThat(found(new OlderValueChecker(), history)).containsExactly(Anomaly.OLDER_VALUE_RETURNED);
             } finally {
                 client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
@@ -364,12 +371,16 @@ class NegativeControlIT {
     }
 
     private void set(RedisCommands<String, String> redis, long sequence) {
-        made(Op.WRITE, REGISTER, sequence, () -> redis.set(REGISTER.name(), WorkloadKeys.value(REGISTER, sequence)));
+        made(
+                Op.WRITE,
+                REGISTER,
+                sequence,
+                () -> redis.set(REGISTER.name(), WorkloadKeys.formatValue(REGISTER, sequence)));
     }
 
     private long get(RedisCommands<String, String> redis) {
         long invoked = now();
-        long value = WorkloadKeys.sequence(REGISTER, redis.get(REGISTER.name()));
+        long value = WorkloadKeys.parseSequence(REGISTER, redis.get(REGISTER.name()));
         calls.add(new RecordedCall(ACTOR, Op.READ_PRIMARY, REGISTER.id(), value, invoked, now(), CallOutcome.OK));
         return value;
     }

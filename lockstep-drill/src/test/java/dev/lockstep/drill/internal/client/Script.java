@@ -4,8 +4,8 @@ import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.Violation;
-import dev.lockstep.drill.internal.faults.Placement;
 import dev.lockstep.drill.internal.faults.PrimaryChange;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import dev.lockstep.topology.Promise;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -22,7 +22,7 @@ final class Script {
     static final Actor BOUNDED_100 = new Actor(4, Actor.SHARED, millis(100));
     static final CallOutcome NOT_SENT = new CallOutcome(CallOutcome.Kind.NOT_APPLIED, "not sent");
     static final CallOutcome TIMED_OUT = new CallOutcome(CallOutcome.Kind.UNKNOWN, "timed out");
-    static final CallOutcome UNCONFIRMED = new CallOutcome(CallOutcome.Kind.UNCONFIRMED, LockstepSubject.NOT_DURABLE);
+    static final CallOutcome UNCONFIRMED = new CallOutcome(CallOutcome.Kind.UNCONFIRMED, LockstepAdapter.NOT_DURABLE);
     static final CallOutcome STALE = new CallOutcome(CallOutcome.Kind.ROLLED_BACK, "stale");
     static final int REGISTER = 0;
     static final int COUNTER = 2;
@@ -40,11 +40,11 @@ final class Script {
 
     private final List<RecordedCall> calls = new ArrayList<>();
     private final List<ReportedRollback> told = new ArrayList<>();
-    private final List<ClientReports.Emptied> emptied = new ArrayList<>();
+    private final List<ClientReports.ShardEmptied> emptied = new ArrayList<>();
     private final Map<String, Long> lost = new HashMap<>();
     private final Map<Promise, String> unkept = new HashMap<>();
     private boolean basicCallsOnly;
-    private Placement placement = Placement.single();
+    private SlotPlacement placement = SlotPlacement.single();
     private final List<PrimaryChange> changes = new ArrayList<>();
     private final List<FaultWindow> pauses = new ArrayList<>();
     private final Map<Integer, long[]> finals = new HashMap<>();
@@ -98,7 +98,7 @@ final class Script {
 
     /** The client reports that the shard may have lost even what all its replicas had held. */
     Script reportedEmptied(long at) {
-        emptied.add(new ClientReports.Emptied(millis(at), 0));
+        emptied.add(new ClientReports.ShardEmptied(millis(at), 0));
         return this;
     }
 
@@ -128,7 +128,7 @@ final class Script {
 
     /** The old primary of every failover so far has become a replica. */
     Script steppedDown(long at) {
-        changes.replaceAll(change -> change.overAt(millis(at)));
+        changes.replaceAll(change -> change.withStepDownAt(millis(at)));
         return this;
     }
 
@@ -142,15 +142,15 @@ final class Script {
 
     /** There are two shards; slot 0, which has every key here, begins in the first one. */
     Script sharded() {
-        placement = Placement.of(new int[Placement.SLOTS], 2);
+        placement = SlotPlacement.of(new int[SlotPlacement.SLOTS], 2);
         return this;
     }
 
     /** Every key moves to another shard. */
     Script moved(int from, int to, long began, long ended) {
-        Placement.Move move = new Placement.Move(Set.of(0), from, to, millis(began), Long.MAX_VALUE);
-        placement.begins(move);
-        placement.ends(move, millis(ended));
+        SlotPlacement.Move move = new SlotPlacement.Move(Set.of(0), from, to, millis(began), Long.MAX_VALUE);
+        placement.recordMoveStarted(move);
+        placement.recordMoveCompleted(move, millis(ended));
         return this;
     }
 

@@ -8,8 +8,8 @@ import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.DrillFixtures;
 import dev.lockstep.drill.Violation;
 import dev.lockstep.drill.internal.faults.ObservedShards;
-import dev.lockstep.drill.internal.faults.Placement;
 import dev.lockstep.drill.internal.faults.SlotOwners;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
@@ -45,7 +45,7 @@ class SlotMoveControlIT {
     void findsAClientThatKeepsTheOldShardsTokenWhenASlotHasMoved() {
         try (LocalDeployment redis = DrillFixtures.started(LocalRedis.cluster().password("drill"))) {
             ObservedShards observed = new ObservedShards(3);
-            Placement placement = SlotOwners.number(redis, observed);
+            SlotPlacement placement = SlotOwners.assignShards(redis, observed);
             LocalServer from = redis.primary(REGISTER.slot());
             LocalServer to = redis.primaries().stream()
                     .filter(node -> !node.equals(from))
@@ -60,16 +60,16 @@ class SlotMoveControlIT {
                 long token = offset(from);
                 runAhead(to, replica, token);
                 leave(replica);
-                Placement.Move move = new Placement.Move(
+                SlotPlacement.Move move = new SlotPlacement.Move(
                         Set.of(REGISTER.slot()),
                         observed.shardAt(from.port()),
                         observed.shardAt(to.port()),
                         now(),
                         Long.MAX_VALUE);
-                placement.begins(move);
+                placement.recordMoveStarted(move);
                 assertThat(redis.moveSlots(from, to, List.of(REGISTER.slot())).run())
                         .isTrue();
-                placement.ends(move, now());
+                placement.recordMoveCompleted(move, now());
 
                 assertThat(offset(replica)).isGreaterThan(token); // and so the client thinks that it is fresh enough
                 await().atMost(10, SECONDS).until(() -> reads(reads.sync()));
@@ -132,7 +132,7 @@ class SlotMoveControlIT {
 
     private void write(RedisCommands<String, String> redis) {
         long invoked = now();
-        redis.set(REGISTER.name(), WorkloadKeys.value(REGISTER, 1));
+        redis.set(REGISTER.name(), WorkloadKeys.formatValue(REGISTER, 1));
         calls.add(new RecordedCall(ACTOR, Op.WRITE, REGISTER.id(), 1, invoked, now(), CallOutcome.OK));
     }
 
@@ -140,7 +140,7 @@ class SlotMoveControlIT {
     private boolean reads(RedisCommands<String, String> redis) {
         long invoked = now();
         try {
-            long value = WorkloadKeys.sequence(REGISTER, redis.get(REGISTER.name()));
+            long value = WorkloadKeys.parseSequence(REGISTER, redis.get(REGISTER.name()));
             return calls.add(
                     new RecordedCall(ACTOR, Op.READ_REPLICA, REGISTER.id(), value, invoked, now(), CallOutcome.OK));
         } catch (RedisCommandExecutionException e) {

@@ -12,8 +12,8 @@ import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.VerdictTable;
 import dev.lockstep.drill.Violation;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.drill.internal.report.Headline;
-import dev.lockstep.drill.internal.report.Words;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -47,8 +47,8 @@ class VerdictTableTest {
     @Test
     void countsApartWhatWasToldAsAskedFor() {
         assertThat(VerdictTable.rows(result))
-                .filteredOn(row ->
-                        row.title().equals(Words.UNCONFIRMED) || row.title().equals("calls failed"))
+                .filteredOn(row -> row.title().equals(Formats.UNCONFIRMED_LABEL)
+                        || row.title().equals("calls failed"))
                 .extracting(VerdictTable.Row::cells)
                 .containsExactly(List.of("0", "13"), List.of("16", "-"));
     }
@@ -68,7 +68,7 @@ class VerdictTableTest {
         DrillResult wiped = lostFive(FaultKind.UNGUARDED_EMPTY_PRIMARY, Anomaly.CONFIRMED_WRITE_LOST);
         assertThat(Headline.of(wiped))
                 .isEqualTo("Without the guard, the servers lost 5 writes in 90 calls through 1 fault.");
-        assertThat(VerdictTable.text(wiped)).contains(Headline.of(wiped), Headline.WIPED);
+        assertThat(VerdictTable.text(wiped)).contains(Headline.of(wiped), Headline.EMPTY_PRIMARY_NOTE);
         assertThat(Headline.of(lostFive(FaultKind.UNGUARDED_EMPTY_PRIMARY, Anomaly.LOSS_NOT_REPORTED)))
                 .startsWith("Lockstep broke");
         assertThat(Headline.of(lostFive(FaultKind.GUARDED_EMPTY_PRIMARY, Anomaly.CONFIRMED_WRITE_LOST)))
@@ -94,18 +94,18 @@ class VerdictTableTest {
         Figures figures =
                 new Figures(9, Map.of("rare", 1L, "frequent", 1_200L, "also rare", 1L), 0, 0, 0, 0, 0, 0, none, none);
 
-        assertThat(ClientTable.failures(figures)).isEqualTo("frequent 1,200, also rare 1, rare 1");
+        assertThat(ClientTable.formatFailures(figures)).isEqualTo("frequent 1,200, also rare 1, rare 1");
     }
 
     @Test
     void namesNoFailureThatWasAskedFor() {
         Figures.Times none = new Figures.Times(0, 0, 0, 0);
-        Map<String, Long> failures = Map.of("timed out", 1L, LockstepSubject.NOT_DURABLE, 400L);
+        Map<String, Long> failures = Map.of("timed out", 1L, LockstepAdapter.NOT_DURABLE, 400L);
 
-        assertThat(ClientTable.failures(new Figures(900, failures, 1, 0, 0, 0, 0, 0, none, none, 400)))
+        assertThat(ClientTable.formatFailures(new Figures(900, failures, 1, 0, 0, 0, 0, 0, none, none, 400)))
                 .isEqualTo("timed out 1");
-        assertThat(ClientTable.failures(new Figures(900, failures, 1, 0, 0, 0, 0, 0, none, none, 399)))
+        assertThat(ClientTable.formatFailures(new Figures(900, failures, 1, 0, 0, 0, 0, 0, none, none, 399)))
                 .as("one was taken back by a failover")
-                .isEqualTo(LockstepSubject.NOT_DURABLE + " 1, timed out 1");
+                .isEqualTo(LockstepAdapter.NOT_DURABLE + " 1, timed out 1");
     }
 }

@@ -2,7 +2,7 @@ package dev.lockstep.drill.internal.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.drill.internal.faults.Placement;
+import dev.lockstep.drill.internal.faults.SlotPlacement;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
@@ -12,8 +12,8 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
 class WorkloadTest {
-    private final Crew crew = Crew.of(16, 3);
-    private final WorkloadKeys keyspace = new WorkloadKeys("client", crew.writers());
+    private final ActorGroup crew = ActorGroup.of(16, 3);
+    private final WorkloadKeys keyspace = new WorkloadKeys("client", crew.writerCount());
 
     private Workload workload(int thread) {
         return new Workload(crew.actors().get(thread), crew, keyspace, 3);
@@ -34,7 +34,7 @@ class WorkloadTest {
         Map<String, Long> last = new HashMap<>();
         Workload workload = workload(10);
         for (int i = 0; i < 10_000; i++) {
-            Workload.Next next = workload.next();
+            Workload.PlannedCall next = workload.next();
             if (!next.op().isRead()) {
                 assertThat(next.key().writer()).isEqualTo(10);
             }
@@ -60,8 +60,8 @@ class WorkloadTest {
     @Test
     void hasOwnSessionsSharedViewsAndBoundedReaders() {
         assertThat(crew.actors()).hasSize(16);
-        assertThat(crew.writers()).isEqualTo(11);
-        assertThat(crew.shared()).isEqualTo(4);
+        assertThat(crew.writerCount()).isEqualTo(11);
+        assertThat(crew.sharedWriterCount()).isEqualTo(4);
         assertThat(crew.actors().stream().filter(a -> a.session() != Actor.SHARED))
                 .hasSize(9);
         assertThat(crew.actors().stream().filter(a -> a.boundNanos() > 0))
@@ -74,7 +74,7 @@ class WorkloadTest {
         for (String kind : List.of(":counter", ":durable", ":one")) {
             assertThat(keyspace.keys())
                     .filteredOn(key -> key.name().contains(kind))
-                    .extracting(key -> key.slot() * 3 / Placement.SLOTS)
+                    .extracting(key -> key.slot() * 3 / SlotPlacement.SLOTS)
                     .as(kind)
                     .contains(0, 1, 2);
         }
@@ -83,10 +83,10 @@ class WorkloadTest {
     @Test
     void spreadsRegistersAndListsOverAllShardsOfACluster() {
         for (String client : List.of("Lockstep", "Plain Lettuce")) {
-            Map<Integer, Map<Key.Type, Long>> spread = new WorkloadKeys(client, crew.writers())
+            Map<Integer, Map<Key.Type, Long>> spread = new WorkloadKeys(client, crew.writerCount())
                     .keys().stream()
                             .collect(Collectors.groupingBy(
-                                    key -> key.slot() * 3 / Placement.SLOTS,
+                                    key -> key.slot() * 3 / SlotPlacement.SLOTS,
                                     Collectors.groupingBy(Key::type, Collectors.counting())));
 
             assertThat(spread).hasSize(3).allSatisfy((shard, types) -> {
@@ -100,12 +100,13 @@ class WorkloadTest {
     void recognisesItsOwnValuesOnly() {
         Key key = keyspace.register(2, 1);
 
-        assertThat(WorkloadKeys.sequence(key, WorkloadKeys.value(key, 17))).isEqualTo(17);
-        assertThat(WorkloadKeys.sequence(key, null)).isZero();
-        assertThat(WorkloadKeys.sequence(key, WorkloadKeys.value(keyspace.register(2, 2), 17)))
+        assertThat(WorkloadKeys.parseSequence(key, WorkloadKeys.formatValue(key, 17)))
+                .isEqualTo(17);
+        assertThat(WorkloadKeys.parseSequence(key, null)).isZero();
+        assertThat(WorkloadKeys.parseSequence(key, WorkloadKeys.formatValue(keyspace.register(2, 2), 17)))
                 .isEqualTo(RecordedCall.FOREIGN);
-        assertThat(WorkloadKeys.sequence(key, "x")).isEqualTo(RecordedCall.FOREIGN);
-        assertThat(WorkloadKeys.sequence(key, WorkloadKeys.value(key, 17) + "x"))
+        assertThat(WorkloadKeys.parseSequence(key, "x")).isEqualTo(RecordedCall.FOREIGN);
+        assertThat(WorkloadKeys.parseSequence(key, WorkloadKeys.formatValue(key, 17) + "x"))
                 .isEqualTo(RecordedCall.FOREIGN);
     }
 }

@@ -20,7 +20,7 @@ class CopierStateTest {
                 Duration.ofSeconds(1),
                 List.of(lane(Phase.LIVE, 10, 10, ""), lane(Phase.FULL_COPY, 20, 30, "slow\nthere"))));
         assertThat(state).isEqualTo(new CopierState(Phase.FULL_COPY, 0.75, 30, 60, 20, false, 2, "slow\nthere"));
-        assertThat(CopierState.parse(state.line()))
+        assertThat(CopierState.parse(state.toLine()))
                 .isEqualTo(new CopierState(Phase.FULL_COPY, 0.75, 30, 60, 20, false, 2, "slow there"));
     }
 

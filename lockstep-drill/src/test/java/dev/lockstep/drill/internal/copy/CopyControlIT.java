@@ -65,14 +65,14 @@ class CopyControlIT {
                 CopySide target = side("target")) {
             write(source.deployment().primary(), ALL);
             write(target.deployment().primary(), ALL);
-            assertThat(CopyJudge.differences(CopyContents.of(source), CopyContents.of(target), 0))
+            assertThat(CopyChecks.differences(KeyspaceReader.readAll(source), KeyspaceReader.readAll(target), 0))
                     .isEmpty();
             harms.values().forEach(harm -> write(target.deployment().primary(), harm));
-            assertThat(CopyJudge.differences(CopyContents.of(source), CopyContents.of(target), 0))
+            assertThat(CopyChecks.differences(KeyspaceReader.readAll(source), KeyspaceReader.readAll(target), 0))
                     .containsOnlyKeys(harms.keySet());
-            assertThat(CopyJudge.differences(
-                            CopyContents.of(source, List.of("set", "hash")),
-                            CopyContents.of(target, List.of("set")),
+            assertThat(CopyChecks.differences(
+                            KeyspaceReader.readKeys(source, List.of("set", "hash")),
+                            KeyspaceReader.readKeys(target, List.of("set")),
                             0))
                     .containsOnlyKeys("set", "hash");
         }
@@ -84,7 +84,7 @@ class CopyControlIT {
             LocalServer server = side.deployment().primary();
             for (int round = 0; round < 10; round++) {
                 server.command("EVAL", "for i = 1, 20000 do redis.call('SET', i, 'brief', 'PX', 1 + i % 500) end", "0");
-                assertThat(CopyJudge.lost(CopyContents.of(side), Map.of(), Long.MAX_VALUE))
+                assertThat(CopyChecks.lostKeys(KeyspaceReader.readAll(side), Map.of(), Long.MAX_VALUE))
                         .isEmpty();
             }
         }
@@ -94,15 +94,15 @@ class CopyControlIT {
     void aDoubledPushIsFoundThoughTheListIsRightAgainAtTheEnd() {
         try (CopySide target =
                         CopySide.start("target", CLUSTER, 3, false, Duration.ZERO, DrillFixtures.serverBin(), null);
-                ListReader reader = new ListReader(target)) {
-            List<String> lists = CopyWorkload.listsOfCluster();
+                ListDuplicateMonitor reader = new ListDuplicateMonitor(target)) {
+            List<String> lists = CopyWorkload.clusterListKeys();
             LocalServer node = target.deployment().primary(SlotHash.getSlot(lists.get(0)));
             write(node, "RPUSH list:{0}:0 e1 e2", "RPUSH list:{0}:1 e1");
-            reader.look();
+            reader.poll();
             write(node, "RPUSH list:{0}:0 e2");
-            reader.look();
+            reader.poll();
             write(node, "RPOP list:{0}:0");
-            reader.look();
+            reader.poll();
             assertThat(reader.finding().evidence()).containsExactly("e2 was twice in list:{0}:0");
             assertThat(reader.finding().judged()).isEqualTo(6);
         }

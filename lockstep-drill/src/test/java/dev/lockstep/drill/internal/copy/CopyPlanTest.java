@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyFault;
-import dev.lockstep.drill.internal.copy.CopyPlan.Moment;
-import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
+import dev.lockstep.drill.internal.copy.CopyPlan.InjectionPhase;
+import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
 import dev.lockstep.drill.internal.faults.ScheduleText;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -37,8 +37,8 @@ class CopyPlanTest {
         CopyPlan plan = CopyPlan.of(CopyDrillSettings.random(7));
         assertThat(plan.source()).isEqualTo(SENTINEL);
         assertThat(plan.target()).isEqualTo(STANDALONE);
-        assertThat(plan.strikes())
-                .extracting(strike -> strike.fault().id() + " " + strike.moment() + " " + strike.pick())
+        assertThat(plan.faults())
+                .extracting(strike -> strike.fault().id() + " " + strike.phase() + " " + strike.selector())
                 .containsExactly(
                         "freeze-target LIVE 569",
                         "kill-source LIVE 339",
@@ -67,18 +67,22 @@ class CopyPlanTest {
     }
 
     private static List<String> text(CopyPlan plan) {
-        return plan.strikes().stream()
-                .map(strike -> plan.source() + " " + plan.target() + " " + strike.fault() + " " + strike.moment() + " "
-                        + strike.lasting() + " " + strike.pick())
+        return plan.faults().stream()
+                .map(strike -> plan.source() + " " + plan.target() + " " + strike.fault() + " " + strike.phase() + " "
+                        + strike.duration() + " " + strike.selector())
                 .toList();
     }
 
     @Test
     void killsTheCopierHalfOfTheTimeInTheFullCopyAndThereFirst() {
         for (long seed = 0; seed < 50; seed++) {
-            assertThat(plan(seed, CopyFault.KILL_COPIER).strikes())
-                    .extracting(Strike::moment)
-                    .containsExactly(Moment.FULL_COPY, Moment.FULL_COPY, Moment.LIVE, Moment.LIVE);
+            assertThat(plan(seed, CopyFault.KILL_COPIER).faults())
+                    .extracting(PlannedFault::phase)
+                    .containsExactly(
+                            InjectionPhase.FULL_COPY,
+                            InjectionPhase.FULL_COPY,
+                            InjectionPhase.LIVE,
+                            InjectionPhase.LIVE);
         }
     }
 
@@ -91,9 +95,9 @@ class CopyPlanTest {
             CopyPlan plan = CopyPlan.of(CopyDrillSettings.random(seed));
             sources.add(plan.source());
             targets.add(plan.target());
-            plan.strikes().forEach(strike -> {
+            plan.faults().forEach(strike -> {
                 faults.add(strike.fault());
-                assertThat(CopyFaultFit.fits(strike.fault(), plan.source(), plan.target()))
+                assertThat(CopyFaultRequirements.isApplicable(strike.fault(), plan.source(), plan.target()))
                         .isTrue();
             });
         }
@@ -124,18 +128,18 @@ class CopyPlanTest {
     void movesSlotsOnlyOnceTheTargetFollows() {
         for (long seed = 0; seed < 50; seed++) {
             assertThat(plan(seed, CopyFault.MOVE_TARGET_SLOTS, CopyFault.MOVE_SOURCE_SLOTS)
-                            .strikes())
-                    .extracting(Strike::moment)
-                    .containsOnly(Moment.LIVE);
+                            .faults())
+                    .extracting(PlannedFault::phase)
+                    .containsOnly(InjectionPhase.LIVE);
         }
     }
 
     @Test
     void emptiesASourceOnlyOnceTheTargetFollows() {
         for (long seed = 0; seed < 50; seed++) {
-            assertThat(plan(seed, CopyFault.EMPTY_SOURCE).strikes())
-                    .extracting(Strike::moment)
-                    .containsOnly(Moment.LIVE);
+            assertThat(plan(seed, CopyFault.EMPTY_SOURCE).faults())
+                    .extracting(PlannedFault::phase)
+                    .containsOnly(InjectionPhase.LIVE);
         }
     }
 
@@ -144,13 +148,13 @@ class CopyPlanTest {
         Set<CopyDrillSettings.Kind> others = new HashSet<>();
         for (long seed = 0; seed < 200; seed++) {
             CopyPlan plan = CopyPlan.of(CopyDrillSettings.random(seed).withFaults(CopyFault.parse("all")));
-            for (int i = 0; i < plan.strikes().size(); i++) {
-                Strike strike = plan.strikes().get(i);
+            for (int i = 0; i < plan.faults().size(); i++) {
+                PlannedFault strike = plan.faults().get(i);
                 if (strike.fault() == CopyFault.EXCHANGE_SOURCE) {
                     CopyDrillSettings.Kind next = plan.sourceAfter(strike);
                     others.add(next);
-                    assertThat(plan.strikes().subList(i, plan.strikes().size()))
-                            .allMatch(later -> CopyFaultFit.fits(later.fault(), next, plan.target()));
+                    assertThat(plan.faults().subList(i, plan.faults().size()))
+                            .allMatch(later -> CopyFaultRequirements.isApplicable(later.fault(), next, plan.target()));
                 }
             }
         }
@@ -187,7 +191,7 @@ class CopyPlanTest {
             CopyDrillSettings settings =
                     CopyDrillSettings.random(seed).withMembers(3).withDuration(Duration.ofSeconds(20));
             CopyPlan plan = CopyPlan.of(settings);
-            assertThat(plan.strikes().stream().map(strike -> strike.fault().id()))
+            assertThat(plan.faults().stream().map(strike -> strike.fault().id()))
                     .containsOnly(
                             "kill-member",
                             "replace-member",

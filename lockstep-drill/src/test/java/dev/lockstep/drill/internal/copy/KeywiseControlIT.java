@@ -28,15 +28,15 @@ class KeywiseControlIT {
         try (CopySource source = new CopySource(CopyPlan.of(settings), settings, waiter);
                 CopySide target = CopySide.start(
                         "target", Kind.STANDALONE, 1, false, Duration.ZERO, DrillFixtures.serverBin(), null)) {
-            KnownValues knownValues = Objects.requireNonNull(source.knownValues());
+            KnownValueMonitor knownValues = Objects.requireNonNull(source.valueMonitor());
             LocalServer server = target.deployment().primary();
-            knownValues.next();
-            knownValues.watch(server);
+            knownValues.nextWrite();
+            knownValues.start(server);
 
             server.command("RPUSH", "witness:1", "1");
             waiter.await(() -> knownValues.finding().judged() == 1, BOUND, "the reader sees the half");
             server.command("RPUSH", "witness:1", "1");
-            CopyJudgement judgement = new CopyJudgement(source, target, waiter);
+            CopyVerifier judgement = new CopyVerifier(source, target, waiter);
             judgement.checkValues(knownValues);
 
             assertThat(knownValues.finding().judged()).isEqualTo(2);
@@ -56,10 +56,11 @@ class KeywiseControlIT {
             LocalServer server = side.deployment().primary();
             server.command("SET", "key", "value");
             server.command("COPY", "key", "key", "DB", "1");
-            var before = CopyContents.of(side);
+            var before = KeyspaceReader.readAll(side);
             server.command("SWAPDB", "1", "2");
 
-            assertThat(CopyJudge.differences(before, CopyContents.of(side), 0)).containsOnlyKeys("db1 key", "db2 key");
+            assertThat(CopyChecks.differences(before, KeyspaceReader.readAll(side), 0))
+                    .containsOnlyKeys("db1 key", "db2 key");
         }
     }
 }

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyDrillSettings.Changes;
 import dev.lockstep.drill.CopyFault;
-import dev.lockstep.drill.internal.copy.CopyPlan.Strike;
+import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumSet;
@@ -35,9 +35,9 @@ class KeywiseDrillTest {
             if (seed % 2 == 1) {
                 expected.add(CopyFault.KILL_SOURCE);
             }
-            assertThat(plan.strikes()).extracting(Strike::fault).containsExactlyInAnyOrderElementsOf(expected);
-            assertThat(plan.refusal())
-                    .isEqualTo(new SourceWithoutPsync(Changes.EVENTS, seed % 2 == 0, plan.sourcePauses()));
+            assertThat(plan.faults()).extracting(PlannedFault::fault).containsExactlyInAnyOrderElementsOf(expected);
+            assertThat(plan.restrictions())
+                    .isEqualTo(new SourceWithoutPsync(Changes.EVENTS, seed % 2 == 0, plan.sourceAllowsPause()));
         }
         assertThat(clusters).containsExactly(1, 2, 7, 8, 13, 14, 19, 20);
     }
@@ -47,7 +47,7 @@ class KeywiseDrillTest {
         assertThat(IntStream.rangeClosed(1, 20)
                         .mapToObj(seed ->
                                 CopyPlan.of(CopyDrillSettings.random(seed).withoutPsync(Changes.TRACKING)))
-                        .map(plan -> plan.source() + " " + plan.sourcePauses())
+                        .map(plan -> plan.source() + " " + plan.sourceAllowsPause())
                         .distinct())
                 .hasSize(6);
     }
@@ -73,20 +73,20 @@ class KeywiseDrillTest {
     void aCopierMustSayThatItGoesTheWayThatWasAskedFor() {
         SourceWithoutPsync refusal = new SourceWithoutPsync(Changes.TRACKING, true, true);
         String tracking = "CLIENT TRACKING tells which keys change";
-        assertThat(refusal.judge(List.of(tracking)).found()).isZero();
-        assertThat(refusal.judge(List.of(tracking, "Nothing tells which keys change"))
+        assertThat(refusal.checkChangeDetection(List.of(tracking)).found()).isZero();
+        assertThat(refusal.checkChangeDetection(List.of(tracking, "Nothing tells which keys change"))
                         .found())
                 .isOne();
-        assertThat(refusal.judge(List.of()).found()).isOne();
+        assertThat(refusal.checkChangeDetection(List.of()).found()).isOne();
     }
 
     /** What the reader finds in these values of witness:1, to which writes 1 and 101 went. */
     private static List<String> wrong(boolean failover, String... values) {
-        try (KnownValues knownValues = new KnownValues(failover)) {
+        try (KnownValueMonitor knownValues = new KnownValueMonitor(failover)) {
             for (int i = 0; i < 150; i++) {
-                knownValues.next();
+                knownValues.nextWrite();
             }
-            List.of(values).forEach(value -> knownValues.see(1, value));
+            List.of(values).forEach(value -> knownValues.checkValue(1, value));
             return knownValues.finding().evidence();
         }
     }
@@ -108,9 +108,9 @@ class KeywiseDrillTest {
 
     @Test
     void timesOfExpiryMayDifferOnlyByTheSlack() {
-        var source = Map.of("key", new CopyContents.Held("string", 5_000, List.of("v")));
-        var target = Map.of("key", new CopyContents.Held("string", 5_100, List.of("v")));
-        assertThat(CopyJudge.differences(source, target, 100)).isEmpty();
-        assertThat(CopyJudge.differences(source, target, 99)).containsOnlyKeys("key");
+        var source = Map.of("key", new KeyspaceReader.KeyContent("string", 5_000, List.of("v")));
+        var target = Map.of("key", new KeyspaceReader.KeyContent("string", 5_100, List.of("v")));
+        assertThat(CopyChecks.differences(source, target, 100)).isEmpty();
+        assertThat(CopyChecks.differences(source, target, 99)).containsOnlyKeys("key");
     }
 }

@@ -1,15 +1,15 @@
 package dev.lockstep.drill.internal.database;
 
 import static dev.lockstep.drill.internal.database.CacheHistory.NEVER;
-import static dev.lockstep.drill.internal.database.CachedSubject.Promise.SINCE_COMMIT;
-import static dev.lockstep.drill.internal.database.CachedSubject.Promise.SINCE_NOTIFIED;
+import static dev.lockstep.drill.internal.database.CacheUnderTest.Promise.SINCE_COMMIT;
+import static dev.lockstep.drill.internal.database.CacheUnderTest.Promise.SINCE_NOTIFIED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.drill.DatabaseFault;
 import dev.lockstep.drill.Disagreement;
 import dev.lockstep.drill.PodFault;
-import dev.lockstep.drill.internal.database.CacheHistory.Replica;
-import dev.lockstep.drill.internal.database.CachedSubject.Promise;
+import dev.lockstep.drill.internal.database.CacheHistory.ReplicaLoad;
+import dev.lockstep.drill.internal.database.CacheUnderTest.Promise;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -17,7 +17,7 @@ class CacheCheckerTest {
     private static final long MILLI = 1_000_000;
 
     private static int found(CacheStory story, Promise promise, Disagreement what) {
-        return CacheChecker.check(story.history(), promise, ReplicaExcuse.NONE).stream()
+        return CacheChecker.check(story.history(), promise, ReplicaReadExemption.NONE).stream()
                 .filter(finding -> finding.what() == what)
                 .mapToInt(finding -> finding.found().size())
                 .sum();
@@ -28,13 +28,13 @@ class CacheCheckerTest {
     }
 
     /** The address of pod 1 leads to a replica from 35 to 50 ms. */
-    private static final ReplicaExcuse STALE = new ReplicaExcuse(
-            ReplicaExcuse.NO_POD,
+    private static final ReplicaReadExemption STALE = new ReplicaReadExemption(
+            ReplicaReadExemption.NO_POD,
             List.of(
                     new PodFault(DatabaseFault.STALE_ADDRESS, 1, 35 * MILLI, 50 * MILLI),
                     new PodFault(DatabaseFault.STOP_POD, 2, 35 * MILLI, 50 * MILLI)));
 
-    private static boolean isOld(Promise promise, ReplicaExcuse excuse, Replica replica, int pod, long at) {
+    private static boolean isOld(Promise promise, ReplicaReadExemption excuse, ReplicaLoad replica, int pod, long at) {
         CacheStory story = new CacheStory().commit(2, 10, 20, 30).loadFromReplica(replica, pod, 1, at, at + 1);
         return !CacheChecker.check(story.history(), promise, excuse)
                 .get(0)
@@ -44,56 +44,57 @@ class CacheCheckerTest {
 
     @Test
     void aFollowedCacheMayBeOldUntilTheBoundHasPassedSinceTheCommit() {
-        long due = 20 + FollowedCaching.BOUND.toMillis();
+        long due = 20 + LogFollowingAdapter.STALENESS_BOUND.toMillis();
 
-        assertThat(isOld(Promise.AFTER_BOUND, ReplicaExcuse.NONE, Replica.NO, 1, due - 1))
+        assertThat(isOld(Promise.AFTER_BOUND, ReplicaReadExemption.NONE, ReplicaLoad.NO, 1, due - 1))
                 .isFalse();
-        assertThat(isOld(Promise.AFTER_BOUND, ReplicaExcuse.NONE, Replica.NO, 1, due + 1))
+        assertThat(isOld(Promise.AFTER_BOUND, ReplicaReadExemption.NONE, ReplicaLoad.NO, 1, due + 1))
                 .isTrue();
     }
 
     @Test
     void nothingExcusesAReplicasAnswerAtNeverOlder() {
-        assertThat(Replica.values()).allMatch(replica -> isOld(SINCE_COMMIT, STALE, replica, 1, 40));
+        assertThat(ReplicaLoad.values()).allMatch(replica -> isOld(SINCE_COMMIT, STALE, replica, 1, 40));
     }
 
     @Test
     void soonEqualMayReturnAReplicasAnswerThatItCountedWhileItCouldReachNothingElse() {
-        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.COUNTED, 1, 40)).isFalse();
-        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.UNCOUNTED, 1, 40)).isTrue();
-        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.NO, 1, 40))
+        assertThat(isOld(SINCE_NOTIFIED, STALE, ReplicaLoad.COUNTED, 1, 40)).isFalse();
+        assertThat(isOld(SINCE_NOTIFIED, STALE, ReplicaLoad.UNCOUNTED, 1, 40)).isTrue();
+        assertThat(isOld(SINCE_NOTIFIED, STALE, ReplicaLoad.NO, 1, 40))
                 .as("kept, or passed on")
                 .isTrue();
-        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.COUNTED, 2, 40))
+        assertThat(isOld(SINCE_NOTIFIED, STALE, ReplicaLoad.COUNTED, 2, 40))
                 .as("another pod")
                 .isTrue();
-        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.COUNTED, 1, 32))
+        assertThat(isOld(SINCE_NOTIFIED, STALE, ReplicaLoad.COUNTED, 1, 32))
                 .as("before")
                 .isTrue();
-        assertThat(isOld(SINCE_NOTIFIED, STALE, Replica.COUNTED, 1, 51))
+        assertThat(isOld(SINCE_NOTIFIED, STALE, ReplicaLoad.COUNTED, 1, 51))
                 .as("afterwards")
                 .isTrue();
     }
 
     @Test
     void anOlderReleaseIsExcusedOnlyForItsOwnLoadsFromAReplica() {
-        ReplicaExcuse older = new ReplicaExcuse(1, List.of());
+        ReplicaReadExemption older = new ReplicaReadExemption(1, List.of());
 
-        assertThat(isOld(SINCE_COMMIT, older, Replica.UNCOUNTED, 1, 40)).isFalse();
-        assertThat(isOld(SINCE_COMMIT, older, Replica.NO, 1, 40)).isTrue();
-        assertThat(isOld(SINCE_COMMIT, older, Replica.UNCOUNTED, 2, 40)).isTrue();
+        assertThat(isOld(SINCE_COMMIT, older, ReplicaLoad.UNCOUNTED, 1, 40)).isFalse();
+        assertThat(isOld(SINCE_COMMIT, older, ReplicaLoad.NO, 1, 40)).isTrue();
+        assertThat(isOld(SINCE_COMMIT, older, ReplicaLoad.UNCOUNTED, 2, 40)).isTrue();
     }
 
     @Test
     void theReadAtRestIsJudgedEvenIfAReplicaAnsweredIt() {
-        CacheStory story = new CacheStory().commit(2, 10, 20, 30).rest(Replica.COUNTED, 1, 2);
+        CacheStory story = new CacheStory().commit(2, 10, 20, 30).rest(ReplicaLoad.COUNTED, 1, 2);
 
         assertThat(Promise.values()).allMatch(promise -> found(story, promise, Disagreement.LEFT_OLD) == 1);
     }
 
     @Test
     void aNearCacheThatIsSoonEqualHasItsLease() {
-        CacheStory story = new CacheStory(CacheKind.NEAR.among(Items.ALL).get(0)).commit(2, 10, 20, 30);
+        CacheStory story =
+                new CacheStory(CacheKind.NEAR.filterRows(ItemTable.ALL_ROWS).get(0)).commit(2, 10, 20, 30);
 
         assertThat(old(story.read(1, 79, 80), SINCE_NOTIFIED)).isZero();
         assertThat(old(story, SINCE_COMMIT)).isEqualTo(1);
@@ -116,7 +117,7 @@ class CacheCheckerTest {
                 .read(2, 11, 12)
                 .read(1, 5, 6);
 
-        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, ReplicaExcuse.NONE))
+        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, ReplicaReadExemption.NONE))
                 .extracting(finding -> finding.found().size())
                 .containsExactly(0, 0, 0);
     }
@@ -134,7 +135,7 @@ class CacheCheckerTest {
         CacheStory story =
                 new CacheStory().commit(2, 10, NEVER, NEVER).read(1, 50, 51).read(2, 52, 53);
 
-        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, ReplicaExcuse.NONE))
+        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, ReplicaReadExemption.NONE))
                 .extracting(finding -> finding.found().size())
                 .containsExactly(0, 0, 0);
     }
@@ -219,7 +220,7 @@ class CacheCheckerTest {
     void theEvidenceNamesBothVersionsAndTheirTimes() {
         CacheStory story = new CacheStory().commit(2, 10, 20, 30).read(1, 100, 110);
 
-        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, ReplicaExcuse.NONE)
+        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, ReplicaReadExemption.NONE)
                         .get(0)
                         .found())
                 .extracting(Disagreement.Occurrence::evidence)

@@ -8,10 +8,10 @@ import dev.lockstep.drill.DatabaseOutage;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.Verdict;
+import dev.lockstep.drill.internal.database.CacheHistory.CommitOverhead;
 import dev.lockstep.drill.internal.database.CacheHistory.Failure;
-import dev.lockstep.drill.internal.database.CacheHistory.Part;
-import dev.lockstep.drill.internal.database.CacheHistory.Replica;
-import dev.lockstep.drill.internal.database.CachedSubject.Promise;
+import dev.lockstep.drill.internal.database.CacheHistory.ReplicaLoad;
+import dev.lockstep.drill.internal.database.CacheUnderTest.Promise;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -35,9 +35,9 @@ class CacheJudgeTest {
         story.samples.add(CacheStory.sample(2 * SECOND, 400, 360));
         story.samples.add(CacheStory.sample(5 * SECOND, 1_000, 360));
         story.samples.add(CacheStory.sample(10 * SECOND, 2_000, 1_260));
-        story.parts.add(new Part(SECOND, 200 * MILLI)); // in a JVM that has only begun
-        story.parts.add(new Part(6 * SECOND, MILLI));
-        story.parts.add(new Part(3 * SECOND, 1_500 * MILLI));
+        story.parts.add(new CommitOverhead(SECOND, 200 * MILLI)); // in a JVM that has only begun
+        story.parts.add(new CommitOverhead(6 * SECOND, MILLI));
+        story.parts.add(new CommitOverhead(3 * SECOND, 1_500 * MILLI));
         return story;
     }
 
@@ -53,7 +53,7 @@ class CacheJudgeTest {
                         problem,
                         List.of(outages),
                         List.of(),
-                        ReplicaExcuse.NO_POD,
+                        ReplicaReadExemption.NO_POD,
                         0));
     }
 
@@ -73,7 +73,7 @@ class CacheJudgeTest {
     }
 
     private static CacheResult judged(CacheStory story, CacheJudge.Conditions conditions) {
-        CachedSubject subject = new CachedSubject("any", Promise.SINCE_COMMIT, false, List.of(), place -> {
+        CacheUnderTest subject = new CacheUnderTest("any", Promise.SINCE_COMMIT, false, List.of(), place -> {
             throw new IllegalStateException("Nobody connects");
         });
         return CacheJudge.judge(subject, story.history(), conditions);
@@ -125,7 +125,7 @@ class CacheJudgeTest {
 
     @Test
     void aWriterThatDoesNotComeBackIsEnough() {
-        assertThat(judgedWith(story(), ReplicaExcuse.NO_POD, 1).verdict())
+        assertThat(judgedWith(story(), ReplicaReadExemption.NO_POD, 1).verdict())
                 .isEqualTo(
                         new Verdict(
                                 Verdict.Kind.INVALID,
@@ -135,8 +135,8 @@ class CacheJudgeTest {
 
     @Test
     void anExcusedReadIsCountedApart() {
-        CacheStory story = story().loadFromReplica(Replica.UNCOUNTED, 1, 1, 100, 101)
-                .loadFromReplica(Replica.UNCOUNTED, 2, 2, 100, 101);
+        CacheStory story = story().loadFromReplica(ReplicaLoad.UNCOUNTED, 1, 1, 100, 101)
+                .loadFromReplica(ReplicaLoad.UNCOUNTED, 2, 2, 100, 101);
 
         CacheResult result = judgedWith(story, 1, 0);
 
@@ -145,7 +145,8 @@ class CacheJudgeTest {
                 .extracting(
                         CacheResult.Figures::fromReplica, CacheResult.Figures::excused, CacheResult.Figures::allowed)
                 .containsExactly(2L, 1L, 0L);
-        assertThat(judgedWith(story, ReplicaExcuse.NO_POD, 0).verdict().kind()).isEqualTo(Verdict.Kind.INVALID);
+        assertThat(judgedWith(story, ReplicaReadExemption.NO_POD, 0).verdict().kind())
+                .isEqualTo(Verdict.Kind.INVALID);
     }
 
     @Test
@@ -196,7 +197,7 @@ class CacheJudgeTest {
         CacheStory story = new CacheStory();
         story().history()
                 .reads()
-                .forEach(read -> story.read(read.seen(), read.invoked() / MILLI, read.returned() / MILLI));
+                .forEach(read -> story.read(read.version(), read.invokedNanos() / MILLI, read.returnedNanos() / MILLI));
 
         assertThat(judged(story.commit(2, 40, 45, 45), 1, null).verdict().reasons())
                 .containsExactly("40 rows could not be read at the end");

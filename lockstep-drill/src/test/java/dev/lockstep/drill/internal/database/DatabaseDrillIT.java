@@ -68,7 +68,7 @@ class DatabaseDrillIT {
     }
 
     /** Tells the cache of a transaction that has been committed already. */
-    private static final class Late extends LockstepCaching {
+    private static final class Late extends ReadThroughAdapter {
         private final ProcessSetup place;
 
         Late(ProcessSetup place) throws SQLException {
@@ -77,11 +77,11 @@ class DatabaseDrillIT {
         }
 
         @Override
-        public void beforeCommit(Connection transaction, Changed changed) {}
+        public void beforeCommit(Connection transaction, ChangedRows changed) {}
 
         @Override
-        public void afterCommit(Changed changed) throws Exception {
-            try (Connection another = place.database().getConnection()) {
+        public void afterCommit(ChangedRows changed) throws Exception {
+            try (Connection another = place.unpooled().getConnection()) {
                 another.setAutoCommit(false);
                 super.beforeCommit(another, changed);
                 another.commit();
@@ -92,8 +92,8 @@ class DatabaseDrillIT {
     @Test
     @Tag("full")
     void findsACacheThatIsToldTooLate() throws InterruptedException {
-        CachedSubject late =
-                new CachedSubject("told too late", CachedSubject.Promise.SINCE_COMMIT, false, List.of(), Late::new);
+        CacheUnderTest late =
+                new CacheUnderTest("told too late", CacheUnderTest.Promise.SINCE_COMMIT, false, List.of(), Late::new);
 
         DatabaseResult result = DatabaseExecution.run(
                 brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(late), new DrillListener() {});
@@ -105,7 +105,7 @@ class DatabaseDrillIT {
     }
 
     /** Refuses every transaction from the thirtieth on, which is after the warm-up and before the faults are over. */
-    private static final class Jammed extends LockstepCaching {
+    private static final class Jammed extends ReadThroughAdapter {
         private final AtomicInteger transactions = new AtomicInteger();
 
         Jammed(ProcessSetup place) throws SQLException {
@@ -113,7 +113,7 @@ class DatabaseDrillIT {
         }
 
         @Override
-        public void beforeCommit(Connection transaction, Changed changed) throws Exception {
+        public void beforeCommit(Connection transaction, ChangedRows changed) throws Exception {
             if (transactions.incrementAndGet() >= 30) {
                 throw new SQLException("Jammed");
             }
@@ -124,8 +124,8 @@ class DatabaseDrillIT {
     @Test
     @Tag("full")
     void findsWritersThatDoNotComeBack() throws InterruptedException {
-        CachedSubject jammed =
-                new CachedSubject("jammed", CachedSubject.Promise.SINCE_COMMIT, false, List.of(), Jammed::new);
+        CacheUnderTest jammed =
+                new CacheUnderTest("jammed", CacheUnderTest.Promise.SINCE_COMMIT, false, List.of(), Jammed::new);
 
         DatabaseResult result = DatabaseExecution.run(
                 brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())),

@@ -40,13 +40,13 @@ class DatabaseDrillSettingsTest {
         Set<FaultKind> drawn = EnumSet.noneOf(FaultKind.class);
         for (long seed = 0; seed < 300; seed++) {
             List<Schedule.Step> steps =
-                    DatabasePlan.of(brief(topology, seed)).ofRedis().steps();
+                    DatabasePlan.of(brief(topology, seed)).redisSchedule().steps();
             steps.forEach(step -> drawn.add(step.fault().kind()));
             assertThat(steps).as("seed %d", seed).hasSizeGreaterThanOrEqualTo(2);
             assertThat(steps.stream().limit(2).map(step -> step.fault().kind())).contains(FaultKind.LOSE_WRITES);
             assertThat(steps)
                     .allMatch(step -> step.at()
-                                    .plus(step.fault().lasting())
+                                    .plus(step.fault().duration())
                                     .compareTo(SHORT.plus(OPENING).plusSeconds(7))
                             <= 0);
         }
@@ -56,7 +56,7 @@ class DatabaseDrillSettingsTest {
     @Test
     void sixSeedsHaveTheFaultsOfTheDatabaseInAllOrders() {
         assertThat(LongStream.range(5, 11)
-                        .mapToObj(seed -> DatabasePlan.of(brief(SENTINEL, seed)).ofDatabase()))
+                        .mapToObj(seed -> DatabasePlan.of(brief(SENTINEL, seed)).databaseFaults()))
                 .doesNotHaveDuplicates();
     }
 
@@ -64,16 +64,16 @@ class DatabaseDrillSettingsTest {
     void theShortestDrillHasEachFaultOfAPodAndTheFirstComesAlone() {
         for (long seed = 0; seed < 100; seed++) {
             DatabaseDrillSettings settings = brief(SENTINEL, seed).withDuration(Duration.ofSeconds(10));
-            List<DatabasePlan.PodStep> steps = DatabasePlan.of(settings).ofPods();
+            List<DatabasePlan.PodStep> steps = DatabasePlan.of(settings).podSteps();
 
             assertThat(steps)
                     .extracting(DatabasePlan.PodStep::kind)
                     .startsWith(DatabaseFault.CUT_POD_REDIS)
                     .contains(DatabaseFault.STOP_POD, DatabaseFault.CUT_POD_DATABASE);
             assertThat(steps).extracting(DatabasePlan.PodStep::pod).contains(1, 2);
-            assertThat(steps.get(0).atNanos() + steps.get(0).lastingNanos())
+            assertThat(steps.get(0).atNanos() + steps.get(0).durationNanos())
                     .isLessThan(DatabasePlan.of(settings)
-                            .ofRedis()
+                            .redisSchedule()
                             .steps()
                             .get(0)
                             .at()
@@ -85,7 +85,7 @@ class DatabaseDrillSettingsTest {
     void aFollowerIsKilledOnceAndAllAreCutOffForLongerThanTheBound() {
         for (long seed = 0; seed < 100; seed++) {
             DatabaseDrillSettings settings = brief(SENTINEL, seed).withDatabase(DatabaseSetup.FOLLOWED);
-            List<DatabasePlan.PodStep> steps = DatabasePlan.of(settings).ofPods();
+            List<DatabasePlan.PodStep> steps = DatabasePlan.of(settings).podSteps();
 
             assertThat(steps)
                     .extracting(DatabasePlan.PodStep::kind)
@@ -93,7 +93,7 @@ class DatabaseDrillSettingsTest {
                     .containsOnlyOnce(DatabaseFault.KILL_FOLLOWER);
             assertThat(steps)
                     .anyMatch(step -> step.kind() == DatabaseFault.CUT_FOLLOWERS
-                            && step.lastingNanos() >= 2 * FollowedCaching.BOUND.toNanos());
+                            && step.durationNanos() >= 2 * LogFollowingAdapter.STALENESS_BOUND.toNanos());
             assertThat(settings.command()).endsWith("--follow").doesNotContain("--database-faults");
         }
         assertThatIllegalArgumentException()
@@ -110,15 +110,15 @@ class DatabaseDrillSettingsTest {
                 .isThrownBy(() -> new DatabaseSetup(Set.of(), folder, driver, null, null, false, true))
                 .withMessageContaining("needs one jar of zstd-jni beside the driver");
         Path zstd = Files.createFile(folder.resolve("zstd-jni.jar"));
-        assertThat(BinlogJars.beside(driver)).containsExactly(binlog, zstd);
+        assertThat(BinlogJars.findNextTo(driver)).containsExactly(binlog, zstd);
     }
 
     @Test
     void theSameSeedGivesTheSameSchedule() {
-        assertThat(DatabasePlan.of(brief(CLUSTER, 5)).ofRedis())
-                .isEqualTo(DatabasePlan.of(brief(CLUSTER, 5)).ofRedis());
-        assertThat(DatabasePlan.of(brief(CLUSTER, 5)).ofRedis())
-                .isNotEqualTo(DatabasePlan.of(brief(CLUSTER, 6)).ofRedis());
+        assertThat(DatabasePlan.of(brief(CLUSTER, 5)).redisSchedule())
+                .isEqualTo(DatabasePlan.of(brief(CLUSTER, 5)).redisSchedule());
+        assertThat(DatabasePlan.of(brief(CLUSTER, 5)).redisSchedule())
+                .isNotEqualTo(DatabasePlan.of(brief(CLUSTER, 6)).redisSchedule());
     }
 
     @Test

@@ -23,12 +23,20 @@ import org.junit.jupiter.api.Test;
 class DatabaseReportTest {
     private static final long SECOND = 1_000_000_000;
 
-    private static CacheResult cache(CachedSubject subject, CacheStory story, List<FaultWindow> faults) {
+    private static CacheResult cache(CacheUnderTest subject, CacheStory story, List<FaultWindow> faults) {
         return CacheJudge.judge(
                 subject,
                 story.history(),
                 new CacheJudge.Conditions(
-                        faults, 5 * SECOND, 10 * SECOND, 1, null, List.of(), List.of(), ReplicaExcuse.NO_POD, 0));
+                        faults,
+                        5 * SECOND,
+                        10 * SECOND,
+                        1,
+                        null,
+                        List.of(),
+                        List.of(),
+                        ReplicaReadExemption.NO_POD,
+                        0));
     }
 
     /** The first caches are good, and the last one has an old value for ever. */
@@ -36,7 +44,7 @@ class DatabaseReportTest {
         List<FaultWindow> faults =
                 List.of(new FaultWindow(FaultKind.LOSE_WRITES, "node-1", 0, 2 * SECOND, 4 * SECOND, 5 * SECOND));
         List<CacheResult> caches = new ArrayList<>();
-        for (CachedSubject subject : CachedSubject.all()) {
+        for (CacheUnderTest subject : CacheUnderTest.all()) {
             CacheStory story = new CacheStory().quietRows().commit(2, 40, 45, 45);
             boolean forgets = caches.size() == 3;
             for (long at = 0; at < 10_000; at += 5) {
@@ -75,7 +83,7 @@ class DatabaseReportTest {
         for (long at = 6_000; at < 6_010; at++) {
             story.read("ann", "1/0 bob loaded it from a replica", at, at + 1);
         }
-        List<CacheResult> caches = CachedSubject.all().stream()
+        List<CacheResult> caches = CacheUnderTest.all().stream()
                 .map(subject -> cache(subject, story, List.of()))
                 .toList();
         DatabaseDrillSettings settings = DatabaseDrillSettings.random(SENTINEL, 7);
@@ -99,7 +107,7 @@ class DatabaseReportTest {
                 2 * SECOND,
                 2 * SECOND,
                 4 * SECOND,
-                Map.of(CachedSubject.NEVER_OLDER, 5 * SECOND));
+                Map.of(CacheUnderTest.NEVER_OLDER, 5 * SECOND));
         DatabaseResult result = new DatabaseResult(
                 calm.settings(),
                 calm.lengthNanos(),

@@ -54,9 +54,9 @@ class KeptSeedsTest {
                 .withFaults(FaultKind.parse(faults, topology))
                 .withDatabase(DatabaseSetup.USUAL.withFaults(DatabaseFault.parse(databaseFaults)));
 
-        assertThat(DatabasePlan.of(settings).ofRedis().steps())
+        assertThat(DatabasePlan.of(settings).redisSchedule().steps())
                 .map(step -> step.fault().kind().id() + "@" + step.at().toMillis() + "+"
-                        + step.fault().lasting().toMillis())
+                        + step.fault().duration().toMillis())
                 .isEqualTo(recorded);
     }
 }

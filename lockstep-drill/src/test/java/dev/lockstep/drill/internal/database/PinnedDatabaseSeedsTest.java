@@ -17,11 +17,11 @@ class PinnedDatabaseSeedsTest {
     /** The faults of Redis, then those of the database, then those of single pods. */
     private static List<String> faults(Topology topology, long seed) {
         DatabasePlan plan = DatabasePlan.of(DatabaseDrillSettings.random(topology, seed));
-        List<String> all = new ArrayList<>(ScheduleText.of(plan.ofRedis()));
-        plan.ofDatabase().forEach(kind -> all.add(kind.id()));
-        plan.ofPods()
+        List<String> all = new ArrayList<>(ScheduleText.of(plan.redisSchedule()));
+        plan.databaseFaults().forEach(kind -> all.add(kind.id()));
+        plan.podSteps()
                 .forEach(step -> all.add(step.kind().id() + "@" + step.atNanos() / 1_000_000 + "+"
-                        + step.lastingNanos() / 1_000_000 + "#" + step.pod()));
+                        + step.durationNanos() / 1_000_000 + "#" + step.pod()));
         return all;
     }
 

@@ -15,9 +15,9 @@ class PodIT {
     @Test
     void aStoppedPodGoesOnAfterwardsByTheClockOfTheDrill() {
         try (var pod = new Pod<>(1, CacheProgram.class)) {
-            pod.order(application -> true).join();
-            Runnable resume = pod.stop();
-            CompletableFuture<Long> there = pod.order(application -> System.nanoTime());
+            pod.submit(application -> true).join();
+            Runnable resume = pod.freeze();
+            CompletableFuture<Long> there = pod.submit(application -> System.nanoTime());
             long resumed = System.nanoTime();
             resume.run();
 
@@ -28,12 +28,12 @@ class PodIT {
     @Test
     void aPodThatDiesFailsTheDrill() {
         try (var pod = new Pod<>(2, CacheProgram.class)) {
-            PodMain.Order<CacheProgram, Boolean> fatal = application -> {
+            PodMain.RemoteTask<CacheProgram, Boolean> fatal = application -> {
                 Runtime.getRuntime().halt(7);
                 return true;
             };
 
-            assertThatThrownBy(pod.order(fatal)::join).hasMessageContaining("Pod 2 has ended");
+            assertThatThrownBy(pod.submit(fatal)::join).hasMessageContaining("Pod 2 has ended");
             assertThatThrownBy(pod::status).hasMessageContaining("Pod 2 has ended");
         }
     }

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.drill.DatabaseFault;
 import dev.lockstep.drill.DatabaseOutage;
+import dev.lockstep.drill.internal.database.RecoveryChecker.InjectedFault;
 import dev.lockstep.drill.internal.database.RecoveryChecker.Span;
-import dev.lockstep.drill.internal.database.RecoveryChecker.Strike;
-import dev.lockstep.drill.internal.database.RecoveryChecker.Work;
+import dev.lockstep.drill.internal.database.RecoveryChecker.WriterTimeline;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -16,10 +16,10 @@ import org.junit.jupiter.api.Test;
 class RecoveryCheckerTest {
     private static final long MILLI = 1_000_000;
     private static final long END = 20_000;
-    private static final Work PROMPT = stalled(1_000, 2_500);
+    private static final WriterTimeline PROMPT = stalled(1_000, 2_500);
 
     /** A writer whose transactions take 100 ms, but for one. */
-    private static Work stalled(long from, long to) {
+    private static WriterTimeline stalled(long from, long to) {
         List<Span> all = new ArrayList<>();
         long at = 0;
         while (at < END) {
@@ -27,16 +27,16 @@ class RecoveryCheckerTest {
             all.add(new Span(at * MILLI, next > END ? CacheHistory.NEVER : next * MILLI));
             at = next;
         }
-        return new Work(all);
+        return new WriterTimeline(all);
     }
 
     private static Span redis(long from, long to) {
         return new Span(from * MILLI, to * MILLI);
     }
 
-    private static DatabaseOutage outage(Work plain, Work cached, Span... redis) {
+    private static DatabaseOutage outage(WriterTimeline plain, WriterTimeline cached, Span... redis) {
         return RecoveryChecker.check(
-                        List.of(new Strike(DatabaseFault.RESTART, 1_000 * MILLI, 2_000 * MILLI)),
+                        List.of(new InjectedFault(DatabaseFault.RESTART, 1_000 * MILLI, 2_000 * MILLI)),
                         List.of(redis),
                         List.of(plain),
                         Map.of("cache", List.of(PROMPT, cached)),
@@ -44,7 +44,7 @@ class RecoveryCheckerTest {
                 .get(0);
     }
 
-    private static boolean isLate(Work cached, Span... redis) {
+    private static boolean isLate(WriterTimeline cached, Span... redis) {
         return outage(PROMPT, cached, redis).isLate("cache");
     }
 

@@ -52,7 +52,7 @@ class GuardRecipesIT {
     @BeforeEach
     void standInForTheImage() throws IOException {
         Path server = requireNonNull(DrillFixtures.serverBin(), "name a server with -Dlockstep.server-bin");
-        shell().install("redis-cli", "#!/bin/sh\nexec '" + Guard.cli(server) + "' \"$@\"\n");
+        shell().install("redis-cli", "#!/bin/sh\nexec '" + GuardScript.findCli(server) + "' \"$@\"\n");
         shell().install("redis-server", "#!/bin/sh\nexec '" + server + "' \"$@\" --bind \"$SELF\"\n");
         shell().install("docker-entrypoint.sh", "#!/bin/sh\nexec \"$@\"\n");
         try (ServerSocket one = new ServerSocket(0, 1, InetAddress.getByName(NETWORK + 11));

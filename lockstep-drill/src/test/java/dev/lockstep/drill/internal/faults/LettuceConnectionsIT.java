@@ -23,7 +23,7 @@ class LettuceConnectionsIT {
             try {
                 assertThat(connections.primary().set("key", "value")).isEqualTo("OK");
             } finally {
-                connections.end().run();
+                connections.closeAction().run();
             }
         }
     }

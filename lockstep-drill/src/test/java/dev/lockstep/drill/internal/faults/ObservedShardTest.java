@@ -29,8 +29,8 @@ class ObservedShardTest {
     }
 
     private void start() {
-        observedShard.answered("node-1", primary(OLD), 0, 1);
-        observedShard.answered("node-2", replicaOf(1, "up"), 0, 1);
+        observedShard.onReply("node-1", primary(OLD), 0, 1);
+        observedShard.onReply("node-2", replicaOf(1, "up"), 0, 1);
     }
 
     @Test
@@ -44,8 +44,8 @@ class ObservedShardTest {
     @Test
     void boundsAPromotionByTheAnswersBeforeAndAfterIt() {
         start();
-        observedShard.answered("node-2", replicaOf(1, "down"), 50, 55);
-        observedShard.answered("node-2", primary(NEW, OLD), 90, 95);
+        observedShard.onReply("node-2", replicaOf(1, "down"), 50, 55);
+        observedShard.onReply("node-2", primary(NEW, OLD), 90, 95);
 
         assertThat(observedShard.changes()).containsExactly(new PrimaryChange(0, 50, 95, "node-1", "node-2"));
     }
@@ -53,9 +53,9 @@ class ObservedShardTest {
     @Test
     void callsAPrimaryThatReturnsBesideItsSuccessorOusted() {
         start();
-        observedShard.silent("node-1", NodeLane.State.DOWN, 40);
-        observedShard.answered("node-2", primary(NEW, OLD), 90, 95);
-        observedShard.answered("node-1", primary(OTHER), 100, 105);
+        observedShard.onNoReply("node-1", NodeLane.State.DOWN, 40);
+        observedShard.onReply("node-2", primary(NEW, OLD), 90, 95);
+        observedShard.onReply("node-1", primary(OTHER), 100, 105);
 
         assertThat(observedShard.primary()).isEqualTo("node-2");
         assertThat(observedShard.changes()).hasSize(1);
@@ -65,7 +65,7 @@ class ObservedShardTest {
     @Test
     void callsAPrimaryOustedThatNeverWentAway() {
         start();
-        observedShard.answered("node-2", primary(NEW, OLD), 90, 95);
+        observedShard.onReply("node-2", primary(NEW, OLD), 90, 95);
 
         assertThat(observedShard.nodes(NodeLane.State.OUSTED)).containsExactly("node-1");
     }
@@ -73,19 +73,21 @@ class ObservedShardTest {
     @Test
     void endsAChangeWhenTheOldPrimaryHasBecomeAReplica() {
         start();
-        observedShard.answered("node-2", primary(NEW, OLD), 90, 95);
-        observedShard.answered("node-1", primary(OLD), 100, 105);
-        observedShard.answered("node-1", replicaOf(2, "down"), 200, 205);
-        observedShard.answered("node-1", replicaOf(2, "up"), 300, 305);
+        observedShard.onReply("node-2", primary(NEW, OLD), 90, 95);
+        observedShard.onReply("node-1", primary(OLD), 100, 105);
+        observedShard.onReply("node-1", replicaOf(2, "down"), 200, 205);
+        observedShard.onReply("node-1", replicaOf(2, "up"), 300, 305);
 
-        assertThat(observedShard.changes()).extracting(PrimaryChange::over).containsExactly(205L);
+        assertThat(observedShard.changes())
+                .extracting(PrimaryChange::stepDownNanos)
+                .containsExactly(205L);
     }
 
     @Test
     void countsARestartWithAnotherHistoryAsAChange() {
         start();
-        observedShard.silent("node-1", NodeLane.State.DOWN, 40);
-        observedShard.answered("node-1", primary(OTHER), 100, 105);
+        observedShard.onNoReply("node-1", NodeLane.State.DOWN, 40);
+        observedShard.onReply("node-1", primary(OTHER), 100, 105);
 
         assertThat(observedShard.changes()).containsExactly(new PrimaryChange(0, 0, 105, "node-1", "node-1", 105));
     }
@@ -94,23 +96,23 @@ class ObservedShardTest {
     void isWholeOnlyWithEveryReplicaInStepWithThePrimary() {
         Map<String, Integer> ports = Map.of("node-1", 1, "node-2", 2);
         start();
-        assertThat(observedShard.isWhole(ports)).isTrue();
+        assertThat(observedShard.isHealthy(ports)).isTrue();
 
-        observedShard.answered("node-2", replicaOf(1, "down"), 10, 11);
-        assertThat(observedShard.isWhole(ports)).isFalse();
+        observedShard.onReply("node-2", replicaOf(1, "down"), 10, 11);
+        assertThat(observedShard.isHealthy(ports)).isFalse();
 
-        observedShard.answered("node-2", replicaOf(3, "up"), 20, 21);
-        assertThat(observedShard.isWhole(ports)).isFalse();
+        observedShard.onReply("node-2", replicaOf(3, "up"), 20, 21);
+        assertThat(observedShard.isHealthy(ports)).isFalse();
 
-        observedShard.answered("node-2", replicaOf(1, "up"), 30, 31);
-        assertThat(observedShard.isWhole(Map.of("node-1", 1, "node-2", 2, "node-3", 3)))
+        observedShard.onReply("node-2", replicaOf(1, "up"), 30, 31);
+        assertThat(observedShard.isHealthy(Map.of("node-1", 1, "node-2", 2, "node-3", 3)))
                 .isFalse();
     }
 
     @Test
     void drawsLanesWithoutGaps() {
         start();
-        observedShard.silent("node-1", NodeLane.State.DOWN, 40);
+        observedShard.onNoReply("node-1", NodeLane.State.DOWN, 40);
 
         assertThat(observedShard.lanes(100).get(0))
                 .isEqualTo(new NodeLane(

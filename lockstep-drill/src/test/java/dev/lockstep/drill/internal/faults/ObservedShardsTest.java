@@ -26,12 +26,12 @@ class ObservedShardsTest {
     }
 
     private void start() {
-        observed.belongs("node-1", 1, 0);
-        observed.belongs("node-2", 2, 1);
-        observed.answered("node-1", 1, primary(ONE, "0".repeat(40)), 0, 1);
-        observed.answered("node-2", 2, primary(TWO, "0".repeat(40)), 0, 1);
-        observed.answered("node-3", 3, replicaOf(1, ONE), 0, 1);
-        observed.answered("node-4", 4, replicaOf(2, TWO), 0, 1);
+        observed.assignToShard("node-1", 1, 0);
+        observed.assignToShard("node-2", 2, 1);
+        observed.onReply("node-1", 1, primary(ONE, "0".repeat(40)), 0, 1);
+        observed.onReply("node-2", 2, primary(TWO, "0".repeat(40)), 0, 1);
+        observed.onReply("node-3", 3, replicaOf(1, ONE), 0, 1);
+        observed.onReply("node-4", 4, replicaOf(2, TWO), 0, 1);
     }
 
     @Test
@@ -40,30 +40,30 @@ class ObservedShardsTest {
 
         assertThat(observed.shardOf("node-4")).isEqualTo(1);
         assertThat(observed.label("node-4")).isEqualTo("node-4 of shard 2");
-        assertThat(observed.isWhole(Map.of("node-1", 1, "node-2", 2, "node-3", 3, "node-4", 4)))
+        assertThat(observed.isHealthy(Map.of("node-1", 1, "node-2", 2, "node-3", 3, "node-4", 4)))
                 .isTrue();
     }
 
     @Test
     void waitsForANewNodeToFollowSomebody() {
         start();
-        observed.answered("node-5", 5, primary(NEXT, "0".repeat(40)), 10, 11);
+        observed.onReply("node-5", 5, primary(NEXT, "0".repeat(40)), 10, 11);
 
         assertThat(observed.shardOf("node-5")).isEqualTo(-1);
-        assertThat(observed.isWhole(Map.of("node-1", 1, "node-2", 2, "node-3", 3, "node-4", 4, "node-5", 5)))
+        assertThat(observed.isHealthy(Map.of("node-1", 1, "node-2", 2, "node-3", 3, "node-4", 4, "node-5", 5)))
                 .isFalse();
 
-        observed.answered("node-5", 5, replicaOf(1, ONE), 20, 21);
+        observed.onReply("node-5", 5, replicaOf(1, ONE), 20, 21);
         assertThat(observed.shardOf("node-5")).isZero();
     }
 
     @Test
     void attributesAPromotionToItsShardOnly() {
         start();
-        observed.silent("node-2", NodeLane.State.DOWN, 40);
-        observed.answered("node-4", 4, primary(NEXT, TWO), 90, 95);
+        observed.onNoReply("node-2", NodeLane.State.DOWN, 40);
+        observed.onReply("node-4", 4, primary(NEXT, TWO), 90, 95);
 
-        assertThat(observed.changes()).containsExactly(new PrimaryChange(1, 0, 95, "node-2", "node-4"));
+        assertThat(observed.primaryChanges()).containsExactly(new PrimaryChange(1, 0, 95, "node-2", "node-4"));
         assertThat(observed.primaries()).containsExactly("node-1", "node-4");
         assertThat(observed.isPrimary(4)).isTrue();
         assertThat(observed.isPrimary(2)).isFalse();
@@ -72,7 +72,7 @@ class ObservedShardsTest {
     @Test
     void knowsTheShardThatIsNamedAfterOneOfItsNodes() {
         start();
-        observed.identified("node-2", "0123456789abcdef");
+        observed.recordClusterId("node-2", "0123456789abcdef");
 
         assertThat(observed.shardNamed("01234567")).isEqualTo(1);
         assertThat(observed.shardNamed("99999999")).isEqualTo(-1);
@@ -82,15 +82,15 @@ class ObservedShardsTest {
     @Test
     void noticesAReplicaThatFollowsAnotherShard() {
         start();
-        assertThat(observed.strays()).isEmpty();
+        assertThat(observed.strayReplicas()).isEmpty();
 
-        observed.answered("node-4", 4, replicaOf(1, ONE), 10, 11);
-        assertThat(observed.strays()).containsExactly("node-4");
-        assertThat(observed.isWhole(Map.of("node-1", 1, "node-2", 2, "node-3", 3, "node-4", 4)))
+        observed.onReply("node-4", 4, replicaOf(1, ONE), 10, 11);
+        assertThat(observed.strayReplicas()).containsExactly("node-4");
+        assertThat(observed.isHealthy(Map.of("node-1", 1, "node-2", 2, "node-3", 3, "node-4", 4)))
                 .isFalse();
 
-        observed.silent("node-2", NodeLane.State.DOWN, 20);
-        assertThat(observed.strays())
+        observed.onNoReply("node-2", NodeLane.State.DOWN, 20);
+        assertThat(observed.strayReplicas())
                 .as("there is no primary that it could follow")
                 .isEmpty();
     }

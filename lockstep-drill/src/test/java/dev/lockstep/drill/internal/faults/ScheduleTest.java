@@ -61,8 +61,8 @@ class ScheduleTest {
         for (long seed = 0; seed < 500; seed++) {
             assertThat(Schedule.random(SENTINEL, seed, MINUTE, ALL).steps().stream()
                             .map(Schedule.Step::fault)
-                            .filter(fault -> fault.row().target() == Target.SENTINEL)
-                            .map(Fault::pick)
+                            .filter(fault -> fault.definition().target() == Target.SENTINEL)
+                            .map(Fault::selector)
                             .distinct())
                     .hasSizeLessThan(2);
         }
@@ -74,12 +74,13 @@ class ScheduleTest {
             List<Schedule.Step> open = new ArrayList<>();
             for (Schedule.Step step :
                     Schedule.random(SENTINEL, seed, MINUTE, ALL).steps()) {
-                open.removeIf(other -> other.at().plus(other.fault().lasting()).compareTo(step.at()) <= 0);
+                open.removeIf(other -> other.at().plus(other.fault().duration()).compareTo(step.at()) <= 0);
                 open.add(step);
                 assertThat(open.stream().filter(other -> !other.fault().has(Trait.COMPANION)))
                         .as("faults of data nodes at %s with seed %d", step.at(), seed)
                         .hasSizeLessThanOrEqualTo(1);
-                assertThat(open.stream().filter(other -> other.fault().row().target() == Target.SENTINEL))
+                assertThat(open.stream()
+                                .filter(other -> other.fault().definition().target() == Target.SENTINEL))
                         .as("faults of Sentinels at %s with seed %d", step.at(), seed)
                         .hasSizeLessThanOrEqualTo(1);
             }
@@ -90,7 +91,7 @@ class ScheduleTest {
     void endsItsFaultsBeforeItEnds() {
         for (long seed = 0; seed < 100; seed++) {
             assertThat(Schedule.random(SENTINEL, seed, MINUTE, ALL).steps())
-                    .allMatch(step -> step.at().plus(step.fault().lasting()).compareTo(MINUTE) < 0);
+                    .allMatch(step -> step.at().plus(step.fault().duration()).compareTo(MINUTE) < 0);
         }
     }
 
@@ -105,8 +106,9 @@ class ScheduleTest {
             for (List<Schedule.Step> pair : overlapping(steps)) {
                 together++;
                 Fault second = pair.get(1).fault();
-                movesMet +=
-                        pair.get(0).fault().kind() == FaultKind.MOVE_SLOTS && second.has(Trait.TAKES_PRIMARY) ? 1 : 0;
+                movesMet += pair.get(0).fault().kind() == FaultKind.MOVE_SLOTS && second.has(Trait.DISRUPTS_PRIMARY)
+                        ? 1
+                        : 0;
             }
         }
 
@@ -155,7 +157,7 @@ class ScheduleTest {
     void doesNotReplaceAPrimaryThatLivesWhileItImportsSlots() {
         Fault move = fault(FaultKind.MOVE_SLOTS, 0);
 
-        assertThat(move.destination(3)).isEqualTo(1);
+        assertThat(move.destinationShard(3)).isEqualTo(1);
         assertThat(Schedule.mayOverlap(move, fault(FaultKind.PROMOTE_REPLICA, 1), 3))
                 .isFalse();
         assertThat(Schedule.mayOverlap(fault(FaultKind.FREEZE_PRIMARY, 1), move, 3))
@@ -184,10 +186,10 @@ class ScheduleTest {
                 Schedule.Step step = steps.get(i);
                 if (step.fault().kind() == FaultKind.PAUSE_APP) {
                     assertThat(step.at()).isGreaterThan(thawed);
-                    thawed = step.at().plus(step.fault().lasting());
+                    thawed = step.at().plus(step.fault().duration());
                     boolean leads =
                             i + 1 < steps.size() && steps.get(i + 1).at().equals(step.at());
-                    justBeforeAFailover += leads && steps.get(i + 1).fault().has(Trait.TAKES_PRIMARY) ? 1 : 0;
+                    justBeforeAFailover += leads && steps.get(i + 1).fault().has(Trait.DISRUPTS_PRIMARY) ? 1 : 0;
                 }
             }
             assertThat(thawed).isPositive().isLessThan(usual.duration());
@@ -230,7 +232,7 @@ class ScheduleTest {
         List<List<Schedule.Step>> pairs = new ArrayList<>();
         for (int i = 1; i < grave.size(); i++) {
             Schedule.Step one = grave.get(i - 1);
-            Duration apart = grave.get(i).at().minus(one.at()).minus(one.fault().lasting());
+            Duration apart = grave.get(i).at().minus(one.at()).minus(one.fault().duration());
             if (apart.compareTo(Duration.ofMillis(700)) < 0) {
                 pairs.add(List.of(one, grave.get(i)));
             }
@@ -240,7 +242,7 @@ class ScheduleTest {
 
     @Test
     void tellsTheStoryOfAClusterInItsOrder() {
-        assertThat(Schedule.story(CLUSTER).steps())
+        assertThat(Schedule.fixed(CLUSTER).steps())
                 .extracting(step -> step.fault().kind())
                 .containsExactly(
                         FaultKind.KILL_REPLICA, FaultKind.ADD_REPLICA, FaultKind.MOVE_SLOTS, FaultKind.KILL_PRIMARY);
@@ -248,7 +250,7 @@ class ScheduleTest {
 
     @Test
     void tellsTheStoryInItsOrder() {
-        assertThat(Schedule.story(SENTINEL).steps())
+        assertThat(Schedule.fixed(SENTINEL).steps())
                 .extracting(step -> step.fault().kind())
                 .containsExactly(FaultKind.KILL_REPLICA, FaultKind.ADD_REPLICA, FaultKind.KILL_PRIMARY);
     }

@@ -16,8 +16,8 @@ public final class ScheduleText {
     public static List<String> of(Schedule schedule) {
         return schedule.steps().stream()
                 .map(step -> step.fault().kind().id() + "@" + step.at().toMillis() + "+"
-                        + step.fault().lasting().toMillis() + "/"
-                        + step.fault().delay().toMillis() + "#" + step.fault().pick())
+                        + step.fault().duration().toMillis() + "/"
+                        + step.fault().delay().toMillis() + "#" + step.fault().selector())
                 .toList();
     }
 

@@ -22,27 +22,27 @@ class StrayReplicasIT {
     void sendsAReplicaBackToItsShard() {
         try (LocalDeployment redis = DrillFixtures.started(LocalRedis.cluster().password("drill"))) {
             ObservedShards observed = new ObservedShards(3);
-            SlotOwners.number(redis, observed);
+            SlotOwners.assignShards(redis, observed);
             try (ServerPoller watch = new ServerPoller(redis, observed, () -> System.nanoTime() - origin)) {
                 await().atMost(20, SECONDS).until(() -> {
                     watch.tick();
-                    return watch.isWhole();
+                    return watch.isHealthy();
                 });
                 List<LocalServer> primaries = redis.primaries();
                 LocalServer stray = redis.replicas(primaries.get(0)).get(0);
 
                 stray.command(
                         "CLUSTER", "REPLICATE", String.valueOf(primaries.get(1).command("CLUSTER", "MYID")));
-                await().atMost(20, SECONDS).until(() -> observed.strays().equals(List.of(stray.name())));
-                assertThat(watch.isWhole()).isFalse();
-                assertThat(watch.trouble()).endsWith("and of another shard " + stray.name());
+                await().atMost(20, SECONDS).until(() -> observed.strayReplicas().equals(List.of(stray.name())));
+                assertThat(watch.isHealthy()).isFalse();
+                assertThat(watch.unhealthyReason()).endsWith("and of another shard " + stray.name());
 
                 List<String> told = new ArrayList<>();
                 StrayReplicas strayReplicas = new StrayReplicas(redis, observed, told::add);
                 await().atMost(20, SECONDS).until(() -> {
                     watch.tick();
                     strayReplicas.tick();
-                    return watch.isWhole();
+                    return watch.isHealthy();
                 });
                 assertThat(redis.replicas(primaries.get(0))).contains(stray);
                 assertThat(told)

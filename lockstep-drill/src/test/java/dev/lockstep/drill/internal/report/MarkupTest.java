@@ -8,6 +8,6 @@ class MarkupTest {
 
     @Test
     void escapesWhatIsNotMarkup() {
-        assertThat(Markup.escaped("<a href=\"x\">&")).isEqualTo("&lt;a href=&quot;x&quot;&gt;&amp;");
+        assertThat(Markup.escape("<a href=\"x\">&")).isEqualTo("&lt;a href=&quot;x&quot;&gt;&amp;");
     }
 }

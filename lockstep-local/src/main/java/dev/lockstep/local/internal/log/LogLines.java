@@ -25,7 +25,7 @@ public final class LogLines implements AutoCloseable {
     private final Logger logger;
 
     public LogLines(String loggerName) {
-        // While another thread sets SLF4J up, it hands out stand-ins.
+        // While another thread initializes SLF4J, it returns substitute loggers.
         for (int polls = 0; LoggerFactory.getILoggerFactory() instanceof SubstituteLoggerFactory; polls++) {
             if (polls == 100) {
                 throw new IllegalStateException("SLF4J was not set up within 10 s");
@@ -45,8 +45,8 @@ public final class LogLines implements AutoCloseable {
         return events().map(ILoggingEvent::getFormattedMessage).toList();
     }
 
-    public boolean hasLineWith(String... words) {
-        return lines().stream().anyMatch(line -> Stream.of(words).allMatch(line::contains));
+    public boolean hasLineWith(String... fragments) {
+        return lines().stream().anyMatch(line -> Stream.of(fragments).allMatch(line::contains));
     }
 
     @Override

@@ -28,7 +28,7 @@ import org.junit.platform.launcher.TestPlan;
 public final class OutputOnFailure implements TestExecutionListener {
 
     private static final AtomicInteger RUNNING_PLANS = new AtomicInteger();
-    private static @Nullable Redirection ofJvm;
+    private static @Nullable Redirection jvmRedirection;
 
     private final Map<TestIdentifier, Long> startOffsets = new ConcurrentHashMap<>();
     private final Map<Status, Integer> totals = new ConcurrentSkipListMap<>();
@@ -68,21 +68,21 @@ public final class OutputOnFailure implements TestExecutionListener {
 
     /** Lasts until the JVM ends, since shutdown hooks log too. */
     private static synchronized Redirection redirect() {
-        if (ofJvm == null) {
+        if (jvmRedirection == null) {
             try {
                 Path file = Files.createDirectories(
                                 Path.of("target/test-output").toAbsolutePath())
                         .resolve(ProcessHandle.current().pid() + ".log");
                 // Not a channel, which an interrupted thread would close.
                 PrintStream toFile = new PrintStream(new FileOutputStream(file.toFile()), true, UTF_8);
-                ofJvm = new Redirection(file, toFile, System.out);
+                jvmRedirection = new Redirection(file, toFile, System.out);
                 System.setOut(toFile);
                 System.setErr(toFile);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
         }
-        return ofJvm;
+        return jvmRedirection;
     }
 
     @Override

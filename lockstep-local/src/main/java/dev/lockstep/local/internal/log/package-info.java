@@ -1,4 +1,4 @@
-/** What the tests of Lockstep's own modules share to read a log. It is no API, and needs Logback. */
+/** Log capture for the tests of Lockstep's own modules. It is not public API, and needs Logback. */
 @NullMarked
 package dev.lockstep.local.internal.log;
 

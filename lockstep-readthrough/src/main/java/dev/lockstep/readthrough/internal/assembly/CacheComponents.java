@@ -2,14 +2,14 @@ package dev.lockstep.readthrough.internal.assembly;
 
 import dev.lockstep.client.View;
 import dev.lockstep.readthrough.Namespace;
-import dev.lockstep.readthrough.internal.protocol.Naming;
-import dev.lockstep.readthrough.internal.read.Loads;
+import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
+import dev.lockstep.readthrough.internal.read.LoadExecutor;
 import dev.lockstep.readthrough.internal.read.NearValues;
-import dev.lockstep.readthrough.internal.read.Reads;
+import dev.lockstep.readthrough.internal.read.ReadExecutor;
 import dev.lockstep.readthrough.internal.read.Refreshes;
-import dev.lockstep.readthrough.internal.redis.Cells;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.support.Warnings;
-import dev.lockstep.readthrough.internal.write.Writer;
+import dev.lockstep.readthrough.internal.write.Invalidator;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -22,13 +22,13 @@ import org.jspecify.annotations.Nullable;
  * @param writer null if the cache is soon-equal
  */
 public record CacheComponents<K, V>(
-        Cells cells,
-        @Nullable Function<Namespace, Naming> namespaceNaming,
-        Reads<K, V> reads,
-        Loads<K, V> loads,
+        Keyspace cells,
+        @Nullable Function<Namespace, GenerationPolicy> namespaceNaming,
+        ReadExecutor<K, V> reads,
+        LoadExecutor<K, V> loads,
         Refreshes<K, V> refreshes,
         @Nullable NearValues<K, V> near,
-        @Nullable Writer writer,
+        @Nullable Invalidator writer,
         View<String, String> redis,
         LongSupplier clock,
         Warnings warnings) {}

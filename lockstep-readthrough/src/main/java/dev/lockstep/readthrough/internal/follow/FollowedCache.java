@@ -2,11 +2,11 @@ package dev.lockstep.readthrough.internal.follow;
 
 import dev.lockstep.readthrough.FollowStatus;
 import dev.lockstep.readthrough.internal.format.Digest;
-import dev.lockstep.readthrough.internal.log.Cause;
+import dev.lockstep.readthrough.internal.log.ClearCause;
 import dev.lockstep.readthrough.internal.log.KeyKind;
 import dev.lockstep.readthrough.internal.log.Rule;
-import dev.lockstep.readthrough.internal.redis.Cell;
-import dev.lockstep.readthrough.internal.redis.Cells;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import java.math.BigInteger;
@@ -25,63 +25,69 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A cache that follows the database's log: its rules, the keys that they can name, and its status. Thread-safe. */
+/**
+ * The rules and status of a cache that is invalidated from the database's change log. Thread-safe.
+ *
+ * <p>A <em>follower</em> reads the log and deletes the keys of changed rows. Each heartbeat that it reads back from the log is a
+ * <em>proof</em> that it has missed nothing. Without a proof within the staleness <em>bound</em>, all cached values expire.
+ */
 public final class FollowedCache {
 
     private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
     private static final int DIGEST_LENGTH = 8;
-    private static final long REFUSAL_SHOWN = TimeUnit.SECONDS.toNanos(10);
+    private static final long REDIS_ERROR_RETENTION_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    final Cells cells;
+    final Keyspace keyspace;
     final List<Rule> rules;
     /** The same in all processes with these rules, this bound and this namespace. */
-    final String digest;
+    final String configDigest;
 
     final LongAdder deletedKeys = new LongAdder();
 
     private final Duration bound;
-    private final LongSupplier clock;
+    private final LongSupplier nanoClock;
     private final Warnings warnings = new Warnings();
-    private final Map<Cause, Long> emptyings = new EnumMap<>(Cause.class);
-    private volatile KeyKind[] kinds = {};
-    private @Nullable String lastEmptying;
-    private @Nullable String trouble;
-    private @Nullable String refusal;
-    private long refusedAt;
+    private final Map<ClearCause, Long> clearCounts = new EnumMap<>(ClearCause.class);
+    private volatile KeyKind[] keyKinds = {};
+    private @Nullable String lastClear;
+    private @Nullable String lastFailure;
+    private @Nullable String redisError;
+    private long redisErrorAtNanos;
     private boolean isFollower;
     private boolean isProven;
-    private long provenAt;
+    private long provenAtNanos;
 
-    public FollowedCache(Cells cells, CacheConfig.Following following, LongSupplier clock) {
-        this.cells = cells;
-        this.rules = following.rules();
-        this.bound = following.bound();
-        this.clock = clock;
-        List<String> spelled = rules.stream()
+    public FollowedCache(Keyspace keyspace, CacheConfig.FollowSpec followSpec, LongSupplier nanoClock) {
+        this.keyspace = keyspace;
+        this.rules = followSpec.rules();
+        this.bound = followSpec.bound();
+        this.nanoClock = nanoClock;
+        List<String> normalizedRules = rules.stream()
                 .map(rule -> rule.toString().toLowerCase(Locale.ROOT))
                 .sorted()
                 .toList();
-        String namespace = cells.namespace().equals(cells.toString()) ? "" : " " + cells.namespace();
-        digest = Digest.of(spelled + " " + bound + namespace).substring(0, DIGEST_LENGTH);
-        provenAt = clock.getAsLong();
+        String namespace = keyspace.namespace().equals(keyspace.toString()) ? "" : " " + keyspace.namespace();
+        configDigest = Digest.of(normalizedRules + " " + bound + namespace).substring(0, DIGEST_LENGTH);
+        provenAtNanos = nanoClock.getAsLong();
     }
 
     String name() {
-        return cells.toString();
+        return keyspace.toString();
     }
 
-    /** How long a name lives, in milliseconds. */
-    long life() {
-        return cells.naming().millis();
+    /** The TTL of the generation tokens on which all values depend; slightly less than the bound. */
+    long generationTtlMillis() {
+        return keyspace.generationPolicy().ttlMillis();
     }
 
-    /** The Redis key that lives as long as the latest proof. Only the status depends on it. */
+    /** The Redis key whose TTL shows the age of the latest proof. Only the status depends on it. */
     String proofKey() {
-        return Cell.of("lockstep:cache:" + name() + ":proof:" + digest).key();
+        return RedisKey.of("lockstep:cache:" + name() + ":proof:" + configDigest)
+                .key();
     }
 
-    void setKinds(Set<KeyKind> ofColumns) {
-        kinds = ofColumns.toArray(KeyKind[]::new);
+    void setKeyKinds(Set<KeyKind> columnKinds) {
+        keyKinds = columnKinds.toArray(KeyKind[]::new);
     }
 
     /**
@@ -89,102 +95,99 @@ public final class FollowedCache {
      *
      * @throws IllegalArgumentException if no column has values of its type
      */
-    public boolean follows(Object key, String text) {
+    public boolean canInvalidate(Object key, String text) {
         boolean isInteger = key instanceof Integer
                 || key instanceof Long
                 || key instanceof Short
                 || key instanceof Byte
                 || key instanceof BigInteger;
-        for (KeyKind kind : kinds) {
+        for (KeyKind kind : keyKinds) {
             if (!(isInteger || key instanceof String || key instanceof UUID || key instanceof Enum)) {
                 throw new IllegalArgumentException(
                         "The cache " + name() + " follows " + rules + ", and has got the key " + text
                                 + ". Expected the column's value, as an integer, a UUID or a String. For other keys, follow table(*)");
             }
-            if (!(isInteger ? kind.takesIntegers() : kind.isSpelledAsInLog(text))) {
-                warnings.once(
+            if (!(isInteger ? kind.acceptsIntegerKeys() : kind.isCanonical(text))) {
+                warnings.warnOnce(
                         "Some keys of the cache {} bypass it, since no change in {} would name them. Expected the column's value: {}",
                         name(),
                         rules,
-                        kind.expected());
+                        kind.expectedFormat());
                 return false;
             }
         }
         return true;
     }
 
-    synchronized void emptied(Cause cause, String detail) {
-        long times = emptyings.merge(cause, 1L, Long::sum);
-        lastEmptying = cause.word() + " (" + detail + ")";
-        if (cause != Cause.TABLE && (times == 1 || cause == Cause.NO_PROOF || cause == Cause.DDL)) {
-            log.info("The cache {} was emptied by {}", name(), lastEmptying);
+    synchronized void onCleared(ClearCause cause, String detail) {
+        long count = clearCounts.merge(cause, 1L, Long::sum);
+        lastClear = cause.label() + " (" + detail + ")";
+        if (cause != ClearCause.TABLE && (count == 1 || cause == ClearCause.NO_PROOF || cause == ClearCause.DDL)) {
+            log.info("The cache {} was emptied by {}", name(), lastClear);
         }
     }
 
-    synchronized void followsHere() {
+    synchronized void onFollowing() {
         isFollower = true;
-        if (trouble != null) {
+        if (lastFailure != null) {
             log.info("This process follows the log for the cache {} again", name());
         }
-        trouble = null;
+        lastFailure = null;
     }
 
-    /** @param why null if nothing has failed */
-    synchronized void stopsHere(@Nullable String why) {
+    /** @param failure null if nothing has failed */
+    synchronized void onFollowerStopped(@Nullable String failure) {
         isFollower = false;
-        if (why != null && !why.equals(trouble)) {
+        if (failure != null && !failure.equals(lastFailure)) {
             log.warn(
                     "This process cannot follow the log for the cache {}. Unless another one does, its values expire after {} ms. {}",
                     name(),
                     bound.toMillis(),
-                    why);
+                    failure);
         }
-        trouble = why == null ? trouble : why;
+        lastFailure = failure == null ? lastFailure : failure;
     }
 
-    /** Redis has refused a follower's command. The status says so for a while. */
-    synchronized void refused(String said) {
-        refusal = "Redis says: " + said;
-        refusedAt = clock.getAsLong();
+    /** Records that Redis rejected a follower's command. The status shows it for a while. */
+    synchronized void onRedisError(String message) {
+        redisError = "Redis says: " + message;
+        redisErrorAtNanos = nanoClock.getAsLong();
     }
 
-    /** This process will not try again soon, so its trouble is past as long as the others keep up. */
-    synchronized void leftToOthers() {
-        trouble = isProven ? null : trouble;
+    /** This process will not retry soon, so its last failure is dropped as long as other followers keep up. */
+    synchronized void onNotElected() {
+        lastFailure = isProven ? null : lastFailure;
     }
 
-    /**
-     * @param millisLeft of the {@link #proofKey}; negative if it is missing, or Redis does not tell
-     * @param askedAt when Redis was asked
-     */
-    synchronized void sawProof(long millisLeft, long askedAt) {
+    /** @param millisLeft the TTL of the {@link #proofKey}; negative if it is missing, or Redis did not reply */
+    synchronized void onProofTtl(long millisLeft, long queriedAtNanos) {
         if (millisLeft >= 0) {
-            provenAt = askedAt - TimeUnit.MILLISECONDS.toNanos(life() - millisLeft);
+            provenAtNanos = queriedAtNanos - TimeUnit.MILLISECONDS.toNanos(generationTtlMillis() - millisLeft);
             if (!isProven) {
                 log.debug("A log follower has caught up for the cache {}", name());
             }
             isProven = true;
-        } else if (isProven && askedAt - provenAt >= TimeUnit.MILLISECONDS.toNanos(life())) {
+        } else if (isProven && queriedAtNanos - provenAtNanos >= TimeUnit.MILLISECONDS.toNanos(generationTtlMillis())) {
             isProven = false;
-            emptied(Cause.NO_PROOF, "no follower has kept up");
+            onCleared(ClearCause.NO_PROOF, "no follower has kept up");
         }
     }
 
     public synchronized FollowStatus status() {
         Map<String, Long> counts = new LinkedHashMap<>();
-        for (Cause cause : Cause.values()) {
-            counts.put(cause.word(), emptyings.getOrDefault(cause, 0L));
+        for (ClearCause cause : ClearCause.values()) {
+            counts.put(cause.label(), clearCounts.getOrDefault(cause, 0L));
         }
-        Duration age = Duration.ofNanos(clock.getAsLong() - provenAt);
-        boolean isRefused = clock.getAsLong() - refusedAt < REFUSAL_SHOWN;
+        Duration age = Duration.ofNanos(nanoClock.getAsLong() - provenAtNanos);
+        boolean hasRecentRedisError = nanoClock.getAsLong() - redisErrorAtNanos < REDIS_ERROR_RETENTION_NANOS;
         return new FollowStatus(
                 bound,
                 isFollower,
                 age,
-                isProven && age.toMillis() < life(),
+                isProven && age.toMillis() < generationTtlMillis(),
                 deletedKeys.sum(),
                 counts,
-                lastEmptying,
-                trouble == null && isRefused ? refusal : trouble);
+                lastClear,
+                lastFailure == null && hasRecentRedisError ? redisError : lastFailure);
     }
 }

@@ -3,13 +3,13 @@ package dev.lockstep.readthrough.internal.follow;
 import dev.lockstep.client.Testimony;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.GateTable;
-import dev.lockstep.readthrough.internal.log.Gap;
-import dev.lockstep.readthrough.internal.log.Inbox;
+import dev.lockstep.readthrough.internal.log.ChangeBuffer;
+import dev.lockstep.readthrough.internal.log.ChangeLog;
+import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.KeyKind;
-import dev.lockstep.readthrough.internal.log.Log;
-import dev.lockstep.readthrough.internal.log.LogSource;
+import dev.lockstep.readthrough.internal.log.LogGapException;
 import dev.lockstep.readthrough.internal.protocol.GateState;
-import dev.lockstep.readthrough.internal.redis.Cell;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -26,56 +26,70 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Deletes the keys of changed rows, and prolongs the caches' names as far as it has proof that it has missed nothing. It serves one
- * opening of the log, on a thread of its own.
+ * Reads the database's change log and deletes the cache keys of changed rows. An instance serves one connection to the log, on its own
+ * thread.
  *
- * <p>Ten times in a name's life it makes a <em>beat</em>: it asks Redis for the time, and only then commits a mark. When the mark comes
- * back through the log, all commits from before that time are done. Any number of followers may run at once, and any may stop at any
- * point: a name that nobody prolongs expires, and takes its values along.
+ * <p>Cached values are valid only while their <em>generation token</em> exists in Redis, and its TTL is just below the cache's staleness
+ * bound. The follower extends it only as far as it has provably missed no change. Ten times per TTL it sends a <em>heartbeat</em>: it reads
+ * the time from Redis, and only then commits a unique number. When that comes back through the log, all commits from before that time have
+ * been processed.
+ *
+ * <p>So any number of followers may run at once, and any may stop at any point: a token that nobody extends expires, which invalidates its
+ * values.
  */
 final class Follower {
 
-    /** What all followers of a database work with. */
-    record Parts(
-            LogSource logs, DatabaseGate gate, FollowerScripts scripts, Deletions deletions, TimeAndRandom sources) {}
+    /** Shared by all followers of a database. */
+    record Dependencies(
+            ChangeLogFactory logs,
+            DatabaseGate gate,
+            FollowerScripts scripts,
+            PostCommitInvalidator invalidator,
+            TimeAndRandom timeAndRandom) {}
 
-    /** The script that prolongs rounds times. */
+    /** Allows for the rounding of times in the Lua script. */
     private static final long ROUNDING_MILLIS = 2;
 
-    /** A mark that takes longer than this and than any bound shows a dead connection, or a log that is not worth catching up with. */
-    private static final long LEAST_PATIENCE = TimeUnit.SECONDS.toNanos(10);
+    /** A heartbeat that takes longer than this and than every bound indicates a dead connection, or a backlog not worth processing. */
+    private static final long MIN_HEARTBEAT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    /** A name under one number of the gate. Its times are those of one server. */
-    private record Place(Cell name, String number) {}
+    /**
+     * A generation key within one epoch. The gate (a database row) assigns a new epoch ID after each Redis failover, so all times for one
+     * instance come from the same server's clock.
+     */
+    private record EpochKey(RedisKey generationKey, String epochId) {}
 
-    private record Beat(long begunAt, Map<Place, Long> times) {}
+    private record Heartbeat(long startNanos, Map<EpochKey, Long> redisTimesMillis) {}
 
-    private final Parts parts;
-    private final LongSupplier clock;
+    private final Dependencies dependencies;
+    private final LongSupplier nanoClock;
     private final List<FollowedCache> caches;
-    private final long beatNanos;
-    private final long patience;
-    private final Map<String, FollowedCache> followed = new HashMap<>();
+    private final long heartbeatIntervalNanos;
+    private final long heartbeatTimeoutNanos;
+    private final Map<String, FollowedCache> followedByName = new HashMap<>();
 
-    /** The time of the first beat, from which on this follower has all changes. */
-    private final Map<Place, Long> since = new HashMap<>();
+    /** The Redis time of the first heartbeat, since when this follower has seen all changes. */
+    private final Map<EpochKey, Long> coveredSinceMillis = new HashMap<>();
 
-    private final Map<Long, Beat> underWay = new LinkedHashMap<>();
+    private final Map<Long, Heartbeat> pendingHeartbeats = new LinkedHashMap<>();
     private final Thread thread;
-    private volatile @Nullable Log log;
+    private volatile @Nullable ChangeLog currentLog;
     private volatile boolean stopped;
-    private volatile boolean hasWorked;
+    private volatile boolean hasReceivedHeartbeat;
     private volatile boolean hasEnded;
 
-    /** @param ended is called on the follower's thread */
-    Follower(Parts parts, List<FollowedCache> caches, long beatNanos, Runnable ended) {
-        this.parts = parts;
-        this.clock = parts.sources().clock();
+    /** @param onEnded is called on the follower's thread */
+    Follower(Dependencies dependencies, List<FollowedCache> caches, long heartbeatIntervalNanos, Runnable onEnded) {
+        this.dependencies = dependencies;
+        this.nanoClock = dependencies.timeAndRandom().nanoClock();
         this.caches = caches;
-        this.beatNanos = beatNanos;
-        long longestLife = caches.stream().mapToLong(FollowedCache::life).max().orElse(0);
-        patience = Math.max(LEAST_PATIENCE, TimeUnit.MILLISECONDS.toNanos(longestLife));
-        thread = new Thread(() -> run(ended), "lockstep-follower");
+        this.heartbeatIntervalNanos = heartbeatIntervalNanos;
+        long maxTtlMillis = caches.stream()
+                .mapToLong(FollowedCache::generationTtlMillis)
+                .max()
+                .orElse(0);
+        heartbeatTimeoutNanos = Math.max(MIN_HEARTBEAT_TIMEOUT_NANOS, TimeUnit.MILLISECONDS.toNanos(maxTtlMillis));
+        thread = new Thread(() -> run(onEnded), "lockstep-follower");
         thread.setDaemon(true);
         thread.start();
     }
@@ -88,161 +102,175 @@ final class Follower {
         return hasEnded;
     }
 
-    /** Whether a mark has come back, so that another attempt is likely to work too. */
-    boolean hasWorked() {
-        return hasWorked;
+    /** Whether a heartbeat has come back, so that another attempt is likely to work too. */
+    boolean hasReceivedHeartbeat() {
+        return hasReceivedHeartbeat;
     }
 
-    private void run(Runnable ended) {
-        String trouble = null;
-        try (Log opened = parts.logs()
+    private void run(Runnable onEnded) {
+        String failure = null;
+        try (ChangeLog changeLog = dependencies
+                .logs()
                 .newLog(caches.stream().collect(Collectors.toMap(FollowedCache::name, cache -> cache.rules)))) {
-            log = opened;
+            currentLog = changeLog;
             if (!stopped) {
-                follow(opened);
+                follow(changeLog);
             }
-        } catch (Gap gap) {
-            emptyAll(gap);
+        } catch (LogGapException gap) {
+            clearAllCaches(gap);
         } catch (SQLException | RuntimeException e) {
-            trouble = stopped ? null : e instanceof SQLException ? e.getMessage() : e.toString();
+            failure = stopped ? null : e instanceof SQLException ? e.getMessage() : e.toString();
         } catch (InterruptedException e) {
             // Stopped.
         } finally {
             for (FollowedCache cache : caches) {
-                cache.stopsHere(trouble);
+                cache.onFollowerStopped(failure);
             }
             hasEnded = true;
-            ended.run();
+            onEnded.run();
         }
     }
 
-    /** The names would expire anyway. This is only faster. */
-    private void emptyAll(Gap gap) {
+    /** Only an optimization: the generation tokens would expire anyway. */
+    private void clearAllCaches(LogGapException gap) {
         try {
-            for (FollowedCache cache : followed.values()) {
-                cache.emptied(gap.why(), String.valueOf(gap.getMessage()));
-                parts.deletions().delete(cache.cells.names());
+            for (FollowedCache cache : followedByName.values()) {
+                cache.onCleared(gap.clearCause(), String.valueOf(gap.getMessage()));
+                dependencies.invalidator().delete(cache.keyspace.generationKeys());
             }
         } catch (SQLException | InterruptedException e) {
-            // So they expire.
+            // The tokens expire instead.
         }
     }
 
-    private void follow(Log opened) throws SQLException, InterruptedException {
-        Log.Rules rules = opened.open();
+    private void follow(ChangeLog changeLog) throws SQLException, InterruptedException {
+        ChangeLog.ResolvedRules rules = changeLog.open();
         for (FollowedCache cache : caches) {
-            Set<KeyKind> kinds = rules.followed().get(cache.name());
+            Set<KeyKind> kinds = rules.keyKindsByCache().get(cache.name());
             if (kinds == null) {
-                cache.stopsHere(rules.broken().get(cache.name()));
+                cache.onFollowerStopped(rules.errorsByCache().get(cache.name()));
             } else {
-                cache.setKinds(kinds);
-                followed.put(cache.name(), cache);
+                cache.setKeyKinds(kinds);
+                followedByName.put(cache.name(), cache);
             }
         }
         Thread.sleep(2 * ROUNDING_MILLIS);
-        long nextBeat = clock.getAsLong();
-        while (!stopped && !followed.isEmpty()) {
-            if (clock.getAsLong() - nextBeat >= 0) {
-                beat(opened);
-                nextBeat = clock.getAsLong() + beatNanos;
+        long nextHeartbeatNanos = nanoClock.getAsLong();
+        while (!stopped && !followedByName.isEmpty()) {
+            if (nanoClock.getAsLong() - nextHeartbeatNanos >= 0) {
+                sendHeartbeat(changeLog);
+                nextHeartbeatNanos = nanoClock.getAsLong() + heartbeatIntervalNanos;
             }
-            Inbox.Batch batch = opened.take(nextBeat - clock.getAsLong());
+            ChangeBuffer.Batch batch = changeLog.take(nextHeartbeatNanos - nanoClock.getAsLong());
             delete(batch);
-            for (long token : batch.marks()) {
-                Beat beat = underWay.remove(token); // other followers have marks too
-                if (beat != null) {
-                    hasWorked = true;
-                    followed.values().forEach(cache -> prolong(cache, beat));
+            for (long token : batch.heartbeats()) {
+                Heartbeat heartbeat = pendingHeartbeats.remove(token); // null for another follower's heartbeat
+                if (heartbeat != null) {
+                    hasReceivedHeartbeat = true;
+                    followedByName.values().forEach(cache -> extendGenerations(cache, heartbeat));
                 }
             }
-            if (underWay.values().stream().limit(1).anyMatch(beat -> clock.getAsLong() - beat.begunAt > patience)) {
-                throw new SQLException(
-                        "The log is more than " + TimeUnit.NANOSECONDS.toSeconds(patience) + " s behind, or silent");
+            if (pendingHeartbeats.values().stream()
+                    .limit(1)
+                    .anyMatch(heartbeat -> nanoClock.getAsLong() - heartbeat.startNanos > heartbeatTimeoutNanos)) {
+                throw new SQLException("The log is more than " + TimeUnit.NANOSECONDS.toSeconds(heartbeatTimeoutNanos)
+                        + " s behind, or silent");
             }
         }
     }
 
-    private void beat(Log opened) throws SQLException {
-        long begunAt = clock.getAsLong();
-        Map<Cell, CompletableFuture<@Nullable Testimony<Long>>> asked = new HashMap<>();
-        followed.values()
-                .forEach(cache -> cache.cells
-                        .names()
-                        .forEach(name -> asked.put(name, parts.scripts().time(name))));
-        asked.values().forEach(CompletableFuture::join);
-        long token = parts.logs().newToken();
-        Log.SeenGate seen = opened.beat(token);
-        if (!seen.server().equals(parts.gate().server())) {
-            throw new SQLException(
-                    "The follower's connection leads to another database (" + seen.server() + ") than the cache's own");
+    private void sendHeartbeat(ChangeLog changeLog) throws SQLException {
+        long startNanos = nanoClock.getAsLong();
+        Map<RedisKey, CompletableFuture<@Nullable Testimony<Long>>> timeReplies = new HashMap<>();
+        followedByName
+                .values()
+                .forEach(cache -> cache.keyspace
+                        .generationKeys()
+                        .forEach(generationKey -> timeReplies.put(
+                                generationKey, dependencies.scripts().serverTimeMillis(generationKey))));
+        timeReplies.values().forEach(CompletableFuture::join);
+        long token = dependencies.logs().newToken();
+        ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(token);
+        if (!gateReply.server().equals(dependencies.gate().primaryServer())) {
+            throw new SQLException("The follower's connection leads to another database (" + gateReply.server()
+                    + ") than the cache's own");
         }
-        GateState gate = GateState.parse(GateTable.unmarked(seen.state()));
-        Map<Place, Long> times = new HashMap<>();
-        asked.forEach((name, reply) -> {
+        GateState gate = GateState.parse(GateTable.stripServerTag(gateReply.state()));
+        Map<EpochKey, Long> redisTimesMillis = new HashMap<>();
+        timeReplies.forEach((generationKey, reply) -> {
             Testimony<Long> time = reply.join();
-            GateState.Statement statement = gate.at(name.slot());
-            if (time != null && time.value() != null && statement.names(String.valueOf(time.history()))) {
-                Place place = new Place(name, statement.number());
-                times.put(place, time.value());
-                since.putIfAbsent(place, time.value() - ROUNDING_MILLIS);
+            GateState.SlotEpoch epoch = gate.epochAt(generationKey.slot());
+            if (time != null && time.value() != null && epoch.hasReplicationId(String.valueOf(time.history()))) {
+                EpochKey epochKey = new EpochKey(generationKey, epoch.epochId());
+                redisTimesMillis.put(epochKey, time.value());
+                coveredSinceMillis.putIfAbsent(epochKey, time.value() - ROUNDING_MILLIS);
             }
         });
-        since.keySet().removeIf(place -> !gate.at(place.name.slot()).number().equals(place.number));
-        underWay.put(token, new Beat(begunAt, times));
+        coveredSinceMillis
+                .keySet()
+                .removeIf(epochKey ->
+                        !gate.epochAt(epochKey.generationKey.slot()).epochId().equals(epochKey.epochId));
+        pendingHeartbeats.put(token, new Heartbeat(startNanos, redisTimesMillis));
     }
 
-    private void delete(Inbox.Batch batch) throws SQLException, InterruptedException {
-        List<Cell> cells = new ArrayList<>();
-        batch.emptied().forEach((name, why) -> {
-            cells.addAll(cacheOf(name).cells.names());
-            cacheOf(name).emptied(why.cause(), why.detail());
+    private void delete(ChangeBuffer.Batch batch) throws SQLException, InterruptedException {
+        List<RedisKey> redisKeys = new ArrayList<>();
+        batch.clearsByCache().forEach((name, clear) -> {
+            redisKeys.addAll(cacheOf(name).keyspace.generationKeys());
+            cacheOf(name).onCleared(clear.cause(), clear.detail());
         });
-        batch.keys()
+        batch.keysByCache()
                 .forEach((name, keys) ->
-                        keys.forEach(key -> cells.add(cacheOf(name).cells.plain(key))));
-        parts.deletions().delete(cells);
-        batch.keys().forEach((name, keys) -> cacheOf(name).deletedKeys.add(keys.size()));
+                        keys.forEach(key -> redisKeys.add(cacheOf(name).keyspace.legacyKey(key))));
+        dependencies.invalidator().delete(redisKeys);
+        batch.keysByCache().forEach((name, keys) -> cacheOf(name).deletedKeys.add(keys.size()));
     }
 
     private FollowedCache cacheOf(String name) {
-        return Objects.requireNonNull(followed.get(name));
+        return Objects.requireNonNull(followedByName.get(name));
     }
 
-    private void prolong(FollowedCache cache, Beat beat) {
-        cache.followsHere();
-        GateState gate = parts.gate().last();
-        CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
-        for (Cell name : cache.cells.names()) {
-            Place place = new Place(name, gate.at(name.slot()).number());
-            Long from = since.get(place);
-            Long until = beat.times.get(place);
-            all = all.thenCombine(
-                    from == null || until == null
+    private void extendGenerations(FollowedCache cache, Heartbeat heartbeat) {
+        cache.onFollowing();
+        GateState gate = dependencies.gate().lastKnownState();
+        CompletableFuture<Boolean> allExtended = CompletableFuture.completedFuture(true);
+        for (RedisKey generationKey : cache.keyspace.generationKeys()) {
+            EpochKey epochKey = new EpochKey(
+                    generationKey, gate.epochAt(generationKey.slot()).epochId());
+            Long fromMillis = coveredSinceMillis.get(epochKey);
+            Long untilMillis = heartbeat.redisTimesMillis.get(epochKey);
+            allExtended = allExtended.thenCombine(
+                    fromMillis == null || untilMillis == null
                             ? CompletableFuture.completedFuture(false)
-                            : parts.scripts()
-                                    .prolong(
+                            : dependencies
+                                    .scripts()
+                                    .extendGeneration(
                                             cache,
-                                            name,
-                                            place.number,
-                                            parts.sources().words().get(),
-                                            from,
-                                            until),
+                                            generationKey,
+                                            epochKey.epochId,
+                                            dependencies
+                                                    .timeAndRandom()
+                                                    .uniqueIds()
+                                                    .get(),
+                                            fromMillis,
+                                            untilMillis),
                     Boolean::logicalAnd);
         }
-        var unused = all.thenAccept(proven -> {
-            long left = cache.life() - TimeUnit.NANOSECONDS.toMillis(clock.getAsLong() - beat.begunAt);
-            if (proven && left > 0) {
-                parts.scripts().keepAlive(cache.proofKey(), left);
+        var unused = allExtended.thenAccept(proven -> {
+            long remainingMillis = cache.generationTtlMillis()
+                    - TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - heartbeat.startNanos);
+            if (proven && remainingMillis > 0) {
+                dependencies.scripts().keepAlive(cache.proofKey(), remainingMillis);
             }
         });
     }
 
-    /** Ends its connections, so that the database drops what it keeps for them. */
+    /** Closes the log's connections, so that the database frees their resources. */
     void stop() throws InterruptedException {
         stopped = true;
-        Log opened = log;
-        if (opened != null) {
-            opened.close();
+        ChangeLog changeLog = currentLog;
+        if (changeLog != null) {
+            changeLog.close();
         }
         thread.interrupt();
         thread.join(TimeUnit.SECONDS.toMillis(2));

@@ -19,116 +19,120 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key's name in Redis, and a stamp that distinguishes it from other keys of that name.
+ * The Redis name of an application's cache key, and a fingerprint that distinguishes it from other keys with that name.
  *
- * <p>The name is the key's {@code toString()}, as people and the first release know it. That text may differ for the same key, so its
- * unstable parts are replaced: arrays, objects without a text, the order of sets and maps, the last zeros of decimals. And different
- * keys may have one text, so an entry carries a stamp of its key's structure. Such keys replace each other's entry, and never return
- * it.
+ * <p>The name is the key's {@code toString()}, with the parts normalized that can differ between equal keys: arrays, objects without their
+ * own {@code toString()}, the order of sets and maps, and trailing zeros of decimals. Different keys may have the same name, so each entry
+ * stores a hash of its key's structure. Such keys overwrite each other's entry, but never return it.
  *
- * @param stamp empty for a key that is nothing but its text
- * @param renamed whether writers of the first release delete this key under another name, so that its entry here would become old
+ * @param fingerprint empty if the name fully identifies the key
+ * @param isNormalized whether normalization changed a text that other processes can reproduce. Writers of Lockstep's first release delete
+ *     only the plain {@code toString()}, and would leave this entry stale
  */
-public record KeyText(String name, String stamp, boolean renamed) {
+public record KeyText(String name, String fingerprint, boolean isNormalized) {
 
-    private static final int DEEPEST = 32;
-    /** Numbers stay in their order. */
+    private static final int MAX_DEPTH = 32;
+    /** By length first, so that numbers sort numerically. */
     private static final Comparator<Part> ORDER = Comparator.<Part>comparingInt(part -> part.name.length())
             .thenComparing(Part::name)
-            .thenComparing(Part::exact);
+            .thenComparing(Part::structure);
 
     /**
+     * A key, or one of its fields or elements.
+     *
      * @param text its {@code toString()}
-     * @param exact differs for different parts
-     * @param hadAddress whether the text has an address in this JVM, by which no other process could name it
+     * @param name the normalized text
+     * @param structure an unambiguous encoding, from which the fingerprint is computed
+     * @param hasIdentityHash whether the text contains an identity hash code, which no other process can reproduce
      */
-    private record Part(String text, String name, String exact, boolean hadAddress, List<Part> parts) {
-        Part(String text, String name, String exact, boolean hadAddress) {
-            this(text, name, exact, hadAddress, List.of());
+    private record Part(String text, String name, String structure, boolean hasIdentityHash, List<Part> parts) {
+        Part(String text, String name, String structure, boolean hasIdentityHash) {
+            this(text, name, structure, hasIdentityHash, List.of());
         }
 
         /** This part if the text shows it as a whole, or else its parts: a toString() may write a list in its own way. */
-        Stream<Part> shownIn(String whole) {
-            return whole.contains(text) ? Stream.of(this) : parts.stream().flatMap(part -> part.shownIn(whole));
+        Stream<Part> partsVisibleIn(String whole) {
+            return whole.contains(text) ? Stream.of(this) : parts.stream().flatMap(part -> part.partsVisibleIn(whole));
         }
     }
 
     /**
-     * The name and the stamp of a key.
+     * Computes the name and the fingerprint of a key.
      *
-     * @throws IllegalArgumentException if other processes cannot know this key by any text
+     * @throws IllegalArgumentException if the key has no text that is the same in all processes
      */
     public static KeyText of(Object key) {
         String text = key.toString();
         if (key instanceof String || key instanceof Integer || key instanceof Long || key instanceof UUID) {
             return new KeyText(text, "", false);
         }
-        if (isAddress(key, text)) {
-            throw nameless(key);
+        if (isDefaultToString(key, text)) {
+            throw unsupportedKeyError(key);
         }
-        Part whole = part(key, text, Collections.newSetFromMap(new IdentityHashMap<>()));
+        Part whole = toPart(key, text, Collections.newSetFromMap(new IdentityHashMap<>()));
         return new KeyText(
                 whole.name,
-                whole.exact.equals(quoted(whole.name)) ? "" : Digest.of(whole.exact),
-                !whole.hadAddress && !whole.name.equals(text));
+                whole.structure.equals(lengthPrefixed(whole.name)) ? "" : Digest.of(whole.structure),
+                !whole.hasIdentityHash && !whole.name.equals(text));
     }
 
     /**
-     * @param around the text of the whole key; null if all of this part belongs to the name
-     * @param holders the objects that this one is a part of
+     * @param wholeKeyText null if all of this part belongs in the name
+     * @param ancestors the enclosing objects, to detect cycles
      */
-    private static Part part(@Nullable Object object, @Nullable String around, Set<Object> holders) {
-        if (object == null || !holders.add(object)) {
+    private static Part toPart(@Nullable Object object, @Nullable String wholeKeyText, Set<Object> ancestors) {
+        if (object == null || !ancestors.add(object)) {
             return new Part("null", "null", "-", false);
         }
-        if (holders.size() > DEEPEST) {
-            throw nameless(object);
+        if (ancestors.size() > MAX_DEPTH) {
+            throw unsupportedKeyError(object);
         }
-        Part part = describe(object, around, holders);
-        holders.remove(object);
+        Part part = describe(object, wholeKeyText, ancestors);
+        ancestors.remove(object);
         return part;
     }
 
-    private static Part describe(Object object, @Nullable String around, Set<Object> holders) {
+    private static Part describe(Object object, @Nullable String wholeKeyText, Set<Object> ancestors) {
         String text = object.toString();
         if (object instanceof BigDecimal decimal) {
-            BigDecimal least = decimal.stripTrailingZeros();
-            String name = least.scale() < 0 && least.scale() > -100 ? least.toPlainString() : least.toString();
-            return new Part(text, name, quoted(name), false);
+            BigDecimal stripped = decimal.stripTrailingZeros();
+            String name =
+                    stripped.scale() < 0 && stripped.scale() > -100 ? stripped.toPlainString() : stripped.toString();
+            return new Part(text, name, lengthPrefixed(name), false);
         }
         if (object instanceof Date date) {
-            return new Part(text, text, quoted(text) + millis(date), false);
+            return new Part(text, text, lengthPrefixed(text) + epochMillis(date), false);
         }
-        boolean hashed = isAddress(object, text);
+        boolean defaultToString = isDefaultToString(object, text);
         // A hashCode() of the class' own gives the same text in every process.
-        if (hashed && object.hashCode() == System.identityHashCode(object)) {
-            boolean shown = around == null || around.contains(text);
-            return shown || object.getClass().isArray()
-                    ? byContent(object, text, shown ? null : around, holders)
+        if (defaultToString && object.hashCode() == System.identityHashCode(object)) {
+            boolean visible = wholeKeyText == null || wholeKeyText.contains(text);
+            return visible || object.getClass().isArray()
+                    ? describeByContent(object, text, visible ? null : wholeKeyText, ancestors)
                     : new Part(text, text, "?", false);
         }
-        boolean open = object instanceof Record || ObjectFields.isContainer(object);
+        boolean includeAllParts = object instanceof Record || ObjectFields.isContainer(object);
         List<Part> parts = new ArrayList<>();
-        for (Object one : ObjectFields.parts(object)) {
-            if (open || (isSimple(one) && (hashed || text.contains(String.valueOf(one))))) {
-                parts.add(part(one, around, holders));
+        for (Object child : ObjectFields.parts(object)) {
+            if (includeAllParts || (isSimple(child) && (defaultToString || text.contains(String.valueOf(child))))) {
+                parts.add(toPart(child, wholeKeyText, ancestors));
             }
         }
-        if ((object instanceof Set || object instanceof Map) && isUsual(text, parts)) {
-            return sorted(object, text, parts);
+        if ((object instanceof Set || object instanceof Map) && hasStandardFormat(text, parts)) {
+            return describeSorted(object, text, parts);
         }
-        String name = respelled(
-                text, parts.stream().flatMap(part -> part.shownIn(text)).toList());
+        String name = substituteNames(
+                text, parts.stream().flatMap(part -> part.partsVisibleIn(text)).toList());
         return new Part(
                 text,
                 name,
-                parts.isEmpty() ? quoted(name) : quoted(name) + exact(parts),
-                parts.stream().anyMatch(Part::hadAddress),
+                parts.isEmpty() ? lengthPrefixed(name) : lengthPrefixed(name) + joinStructures(parts),
+                parts.stream().anyMatch(Part::hasIdentityHash),
                 parts);
     }
 
     @SuppressWarnings("JavaUtilDate") // the application's choice
-    private static long millis(Date date) {
+    private static long epochMillis(Date date) {
         return date.getTime();
     }
 
@@ -140,87 +144,88 @@ public record KeyText(String name, String stamp, boolean renamed) {
                 || (field != null && field.getClass().isArray());
     }
 
-    private static Part byContent(Object object, String text, @Nullable String around, Set<Object> holders) {
+    private static Part describeByContent(
+            Object object, String text, @Nullable String wholeKeyText, Set<Object> ancestors) {
         List<Part> parts = ObjectFields.parts(object).stream()
-                .map(one -> part(one, around, holders))
+                .map(child -> toPart(child, wholeKeyText, ancestors))
                 .toList();
         boolean array = object.getClass().isArray();
         if (parts.isEmpty() && !array) {
-            throw nameless(object);
+            throw unsupportedKeyError(object);
         }
         return new Part(
                 text,
-                (array ? "" : object.getClass().getSimpleName()) + names(parts, "[", "]"),
-                exact(parts),
-                around == null || parts.stream().anyMatch(Part::hadAddress),
+                (array ? "" : object.getClass().getSimpleName()) + joinNames(parts, "[", "]"),
+                joinStructures(parts),
+                wholeKeyText == null || parts.stream().anyMatch(Part::hasIdentityHash),
                 parts);
     }
 
     /** Whether the text of a set or map has nothing but its elements, in brackets. */
-    private static boolean isUsual(String text, List<Part> parts) {
+    private static boolean hasStandardFormat(String text, List<Part> parts) {
         String elements = parts.stream().map(Part::text).collect(Collectors.joining(", "));
         return text.length() == elements.length() + 2 && text.startsWith(elements, 1);
     }
 
-    private static Part sorted(Object object, String text, List<Part> parts) {
+    private static Part describeSorted(Object object, String text, List<Part> parts) {
         List<Part> sorted = parts.stream().sorted(ORDER).toList();
         // A loader may go by an order that the caller has chosen.
-        boolean chosen = object instanceof LinkedHashSet
+        boolean orderMatters = object instanceof LinkedHashSet
                 || object instanceof LinkedHashMap
                 || object instanceof SortedSet
                 || object instanceof SortedMap;
         return new Part(
                 text,
-                object instanceof Map ? names(sorted, "{", "}") : names(sorted, "[", "]"),
-                exact(chosen ? parts : sorted),
-                parts.stream().anyMatch(Part::hadAddress));
+                object instanceof Map ? joinNames(sorted, "{", "}") : joinNames(sorted, "[", "]"),
+                joinStructures(orderMatters ? parts : sorted),
+                parts.stream().anyMatch(Part::hasIdentityHash));
     }
 
-    /** The text with the names of its parts. */
-    private static String respelled(String text, List<Part> parts) {
+    /** Replaces the text of each part by its normalized name. */
+    private static String substituteNames(String text, List<Part> parts) {
         StringBuilder name = new StringBuilder();
-        int done = 0;
+        int copiedUpTo = 0;
         for (Part part : parts) {
-            int at = text.indexOf(part.text, done);
-            if (at >= 0 && !isDigit(text, at - 1) && !isDigit(text, at + part.text.length())) {
-                name.append(text, done, at).append(part.name);
-                done = at + part.text.length();
+            int index = text.indexOf(part.text, copiedUpTo);
+            if (index >= 0 && !isDigit(text, index - 1) && !isDigit(text, index + part.text.length())) {
+                name.append(text, copiedUpTo, index).append(part.name);
+                copiedUpTo = index + part.text.length();
             }
         }
-        String result = name.append(text, done, text.length()).toString();
+        String result = name.append(text, copiedUpTo, text.length()).toString();
         for (Part part : parts) {
-            if (part.hadAddress) {
+            if (part.hasIdentityHash) {
                 result = result.replace(part.text, part.name); // a toString() may have its own order
             }
         }
         return result;
     }
 
-    private static boolean isDigit(String text, int at) {
-        return at >= 0 && at < text.length() && Character.isDigit(text.charAt(at));
+    private static boolean isDigit(String text, int index) {
+        return index >= 0 && index < text.length() && Character.isDigit(text.charAt(index));
     }
 
-    private static String names(List<Part> parts, String before, String after) {
+    private static String joinNames(List<Part> parts, String before, String after) {
         return parts.stream().map(Part::name).collect(Collectors.joining(", ", before, after));
     }
 
-    private static String exact(List<Part> parts) {
-        return parts.stream().map(Part::exact).collect(Collectors.joining(",", "(", ")"));
+    private static String joinStructures(List<Part> parts) {
+        return parts.stream().map(Part::structure).collect(Collectors.joining(",", "(", ")"));
     }
 
-    private static String quoted(String text) {
+    private static String lengthPrefixed(String text) {
         return text.length() + ":" + text;
     }
 
-    private static boolean isAddress(Object object, String text) {
+    private static boolean isDefaultToString(Object object, String text) {
         String type = object.getClass().getName();
         return text.startsWith(type) && text.equals(type + "@" + Integer.toHexString(object.hashCode()));
     }
 
-    private static IllegalArgumentException nameless(Object object) {
+    private static IllegalArgumentException unsupportedKeyError(Object object) {
         return new IllegalArgumentException(
                 "A key, or a part of it, of type " + object.getClass().getName()
-                        + " has no text of its own, or lies more than " + DEEPEST
+                        + " has no text of its own, or lies more than " + MAX_DEPTH
                         + " levels deep. Expected a key whose toString() says which one it is,"
                         + " such as a number, a String, a UUID or a record of these");
     }

@@ -14,12 +14,12 @@ import org.jspecify.annotations.Nullable;
 /** Reads the fields of the application's keys and values. It does not look into classes of the JDK. */
 final class ObjectFields {
 
-    private static final ClassValue<List<Field>> OF = new ClassValue<>() {
+    private static final ClassValue<List<Field>> FIELDS_BY_CLASS = new ClassValue<>() {
         @Override
         protected List<Field> computeValue(Class<?> type) {
             List<Field> fields = new ArrayList<>();
-            for (Class<?> one = type; one != null && !isWhole(one); one = one.getSuperclass()) {
-                for (Field field : one.getDeclaredFields()) {
+            for (Class<?> current = type; current != null && !isOpaque(current); current = current.getSuperclass()) {
+                for (Field field : current.getDeclaredFields()) {
                     if ((field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) == 0 && !field.isSynthetic()) {
                         field.trySetAccessible();
                         fields.add(field);
@@ -33,7 +33,7 @@ final class ObjectFields {
     private ObjectFields() {}
 
     /** Whether this class has no fields that belong to the application. */
-    static boolean isWhole(Class<?> type) {
+    static boolean isOpaque(Class<?> type) {
         ClassLoader loader = type.getClassLoader();
         return loader == null
                 || loader.equals(ClassLoader.getPlatformClassLoader())
@@ -41,27 +41,27 @@ final class ObjectFields {
     }
 
     static List<Field> of(Class<?> type) {
-        return OF.get(type);
+        return FIELDS_BY_CLASS.get(type);
     }
 
     /** What a container holds, or else the values of an object's fields, as far as its module shows them. */
-    static List<@Nullable Object> parts(Object whole) {
+    static List<@Nullable Object> parts(Object object) {
         List<@Nullable Object> parts = new ArrayList<>();
-        if (whole instanceof Collection<?> all) {
-            parts.addAll(all);
-        } else if (whole instanceof Map<?, ?> map) {
+        if (object instanceof Collection<?> collection) {
+            parts.addAll(collection);
+        } else if (object instanceof Map<?, ?> map) {
             parts.addAll(map.entrySet());
-        } else if (whole instanceof Map.Entry<?, ?> entry) {
+        } else if (object instanceof Map.Entry<?, ?> entry) {
             parts.add(entry.getKey());
             parts.add(entry.getValue());
-        } else if (whole instanceof Optional<?> optional) {
+        } else if (object instanceof Optional<?> optional) {
             optional.ifPresent(parts::add);
-        } else if (whole.getClass().isArray()) {
-            IntStream.range(0, Array.getLength(whole)).forEach(i -> parts.add(Array.get(whole, i)));
+        } else if (object.getClass().isArray()) {
+            IntStream.range(0, Array.getLength(object)).forEach(i -> parts.add(Array.get(object, i)));
         } else {
-            for (Field field : of(whole.getClass())) {
+            for (Field field : of(object.getClass())) {
                 try {
-                    parts.add(field.get(whole));
+                    parts.add(field.get(object));
                 } catch (IllegalAccessException e) {
                     // Its module is not open to this one.
                 }

@@ -5,125 +5,133 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of a value's text after its number and name: {@code =} and the value's bytes, or {@code -} for no value.
+ * Encodes a cached value with its metadata. The body is {@code =} followed by the value's bytes, or {@code -} if the key has no value.
  *
- * <p>A prefix may say when to refresh the value, {@code @TIME}, and which reader is doing so, {@code @TIME:MARK}. The time is in
- * milliseconds since 1970, in base 36. It is only a hint, since the clocks of processes differ.
+ * <p>An optional prefix, {@code @TIME:REFRESH_ID~KEY.SHAPE}, precedes the body. Each part may be empty:
  *
- * <p>A stamp may follow the mark, {@code @TIME:MARK~KEY.SHAPE}, in which each part may be empty: for which {@linkplain KeyText key}
- * the value was loaded, and its {@link ValueShape}. The first release skips it as a part of the mark.
+ * <ul>
+ *   <li>TIME: when to refresh the value, in milliseconds since 1970, base 36. Only a hint, since clocks differ.
+ *   <li>REFRESH_ID: identifies the reader that is refreshing the value.
+ *   <li>{@code ~KEY.SHAPE}: the <em>fingerprint</em>. KEY distinguishes keys with the same Redis name, and SHAPE is a hash of the fields of
+ *       the value's classes. Lockstep's first release skips it as part of the refresh ID.
+ * </ul>
  */
 public final class Payload {
 
     static final String ABSENT = "-";
 
-    /** In the KEY of a stamp, precedes the name of each parent ({@code ParentNames}). */
-    public static final char PARENT = '_';
+    /** In the KEY of a stamp, precedes the name of each parent ({@code ParentGenerations}). */
+    public static final char PARENT_SEPARATOR = '_';
 
     private Payload() {}
 
-    public static <V> String of(@Nullable V value, ValueCodec<V> codec) {
+    public static <V> String encode(@Nullable V value, ValueCodec<V> codec) {
         return value == null ? ABSENT : "=" + new String(codec.encode(value), StandardCharsets.ISO_8859_1);
     }
 
-    /** Adds the stamp to a payload that was just loaded. */
-    public static String stamped(String payload, String key, @Nullable Object decoded) {
-        String stamp = stamp(key, decoded);
-        return stamp.isEmpty() ? payload : "@:" + stamp + payload;
+    /** Adds the fingerprint to a payload that was just loaded. */
+    public static String withFingerprint(String payload, String keyFingerprint, @Nullable Object decoded) {
+        String fingerprint = fingerprint(keyFingerprint, decoded);
+        return fingerprint.isEmpty() ? payload : "@:" + fingerprint + payload;
     }
 
     /**
-     * The value of a payload from Redis.
+     * Decodes a payload from Redis, and verifies its fingerprint.
      *
-     * @param key the stamp of the reader's key
      * @throws RuntimeException if it was written for another key, from other classes or by another codec
      */
-    public static <V> @Nullable V checked(String payload, String key, ValueCodec<V> codec) {
-        V value = value(payload, codec);
+    public static <V> @Nullable V decodeVerified(String payload, String keyFingerprint, ValueCodec<V> codec) {
+        V value = decode(payload, codec);
         // A process that knows no parents of this namespace must not keep replacing the values of one that does.
-        String stamp = key.indexOf(PARENT) < 0 ? withoutParents(stampIn(payload)) : stampIn(payload);
-        if (stamp.equals(stamp(key, value))) {
+        String fingerprint = keyFingerprint.indexOf(PARENT_SEPARATOR) < 0
+                ? withoutParents(fingerprintIn(payload))
+                : fingerprintIn(payload);
+        if (fingerprint.equals(fingerprint(keyFingerprint, value))) {
             return value;
         }
-        // The first release stamps nothing. Its value has today's fields if it is written in the same way today.
-        if (stamp.isEmpty()
-                && key.isEmpty()
-                && payload.substring(start(payload)).equals(of(value, codec))) {
+        // The first release writes no fingerprint. Its value has the current fields if it re-encodes to the same
+        // bytes.
+        if (fingerprint.isEmpty()
+                && keyFingerprint.isEmpty()
+                && payload.substring(bodyStart(payload)).equals(encode(value, codec))) {
             return value;
         }
         throw new IllegalArgumentException("The value of another key, or of other classes");
     }
 
-    private static String stamp(String key, @Nullable Object value) {
+    private static String fingerprint(String keyFingerprint, @Nullable Object value) {
         long shape = value == null ? 0 : ValueShape.of(value);
-        return key.isEmpty() && shape == 0 ? "" : "~" + key + "." + Long.toString(shape, Character.MAX_RADIX);
+        return keyFingerprint.isEmpty() && shape == 0
+                ? ""
+                : "~" + keyFingerprint + "." + Long.toString(shape, Character.MAX_RADIX);
     }
 
-    private static String withoutParents(String stamp) {
-        int parents = stamp.indexOf(PARENT);
-        if (parents < 0) {
-            return stamp;
+    private static String withoutParents(String fingerprint) {
+        int parentsStart = fingerprint.indexOf(PARENT_SEPARATOR);
+        if (parentsStart < 0) {
+            return fingerprint;
         }
-        String own = stamp.substring(0, parents) + stamp.substring(stamp.lastIndexOf('.'));
-        return own.equals("~.0") ? "" : own;
+        String stripped = fingerprint.substring(0, parentsStart) + fingerprint.substring(fingerprint.lastIndexOf('.'));
+        return stripped.equals("~.0") ? "" : stripped;
     }
 
-    private static String stampIn(String payload) {
-        int start = start(payload);
-        int stamp = payload.lastIndexOf('~', start);
-        return stamp < 0 ? "" : payload.substring(stamp, start);
+    private static String fingerprintIn(String payload) {
+        int bodyStart = bodyStart(payload);
+        int fingerprintStart = payload.lastIndexOf('~', bodyStart);
+        return fingerprintStart < 0 ? "" : payload.substring(fingerprintStart, bodyStart);
     }
 
     public static boolean isAbsent(String payload) {
-        return payload.startsWith(ABSENT, start(payload));
+        return payload.startsWith(ABSENT, bodyStart(payload));
     }
 
     /** Decodes the value. Throws whatever the codec throws for bytes that it did not write. */
-    public static <V> @Nullable V value(String payload, ValueCodec<V> codec) {
-        int start = start(payload);
-        if (payload.startsWith(ABSENT, start)) {
+    public static <V> @Nullable V decode(String payload, ValueCodec<V> codec) {
+        int bodyStart = bodyStart(payload);
+        if (payload.startsWith(ABSENT, bodyStart)) {
             return null;
         }
-        if (!payload.startsWith("=", start)) {
+        if (!payload.startsWith("=", bodyStart)) {
             throw new IllegalArgumentException("Neither a value nor the absence of one");
         }
-        return codec.decode(payload.substring(start + 1).getBytes(StandardCharsets.ISO_8859_1));
+        return codec.decode(payload.substring(bodyStart + 1).getBytes(StandardCharsets.ISO_8859_1));
     }
 
-    /** The same value, to be refreshed from then on. */
-    public static String due(String payload, long time) {
-        return marked(payload, time, "");
+    public static String withRefreshTime(String payload, long refreshAtMillis) {
+        return withRefreshId(payload, refreshAtMillis, "");
     }
 
-    /** The same value with the mark of the reader that refreshes it. If that one does not finish, others may from then on. */
-    public static String marked(String payload, long time, String mark) {
-        String more = mark + stampIn(payload);
-        return "@" + Long.toString(time, Character.MAX_RADIX) + (more.isEmpty() ? "" : ":" + more)
-                + payload.substring(start(payload));
+    /** Marks a value as being refreshed by one reader. If that one does not finish, others may from {@code refreshAtMillis} on. */
+    public static String withRefreshId(String payload, long refreshAtMillis, String refreshId) {
+        String metadata = refreshId + fingerprintIn(payload);
+        return "@" + Long.toString(refreshAtMillis, Character.MAX_RADIX) + (metadata.isEmpty() ? "" : ":" + metadata)
+                + payload.substring(bodyStart(payload));
     }
 
     /** When it is to be refreshed; {@link Long#MAX_VALUE} if never. */
-    public static long dueAt(String payload) {
-        int start = start(payload);
-        if (start == 0 || payload.startsWith("@:")) {
+    public static long refreshAtMillis(String payload) {
+        int bodyStart = bodyStart(payload);
+        if (bodyStart == 0 || payload.startsWith("@:")) {
             return Long.MAX_VALUE;
         }
         int colon = payload.indexOf(':');
-        int end = colon < 0 || colon > start ? start : colon;
+        int end = colon < 0 || colon > bodyStart ? bodyStart : colon;
         try {
             return Long.parseLong(payload, 1, end, Character.MAX_RADIX);
         } catch (NumberFormatException e) {
-            return Long.MAX_VALUE; // only we write there, but a hint is worth no failure
+            return Long.MAX_VALUE; // a malformed hint must not fail the read
         }
     }
 
-    private static int start(String payload) {
-        int start = 0;
+    private static int bodyStart(String payload) {
+        int bodyStart = 0;
         if (payload.startsWith("@")) {
-            while (start < payload.length() && payload.charAt(start) != '=' && payload.charAt(start) != '-') {
-                start++;
+            while (bodyStart < payload.length()
+                    && payload.charAt(bodyStart) != '='
+                    && payload.charAt(bodyStart) != '-') {
+                bodyStart++;
             }
         }
-        return start;
+        return bodyStart;
     }
 }

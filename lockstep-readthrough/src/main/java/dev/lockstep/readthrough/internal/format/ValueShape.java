@@ -18,24 +18,24 @@ import java.util.stream.Collectors;
 final class ValueShape {
 
     /** @param flat whether no field can hold another object of the application */
-    private record Kind(long number, boolean flat) {}
+    private record ClassShape(long hash, boolean flat) {}
 
-    private static final ClassValue<Kind> KINDS = new ClassValue<>() {
+    private static final ClassValue<ClassShape> SHAPES = new ClassValue<>() {
         @Override
-        protected Kind computeValue(Class<?> type) {
+        protected ClassShape computeValue(Class<?> type) {
             List<Field> fields = ObjectFields.of(type);
             String text = fields.stream()
                     .map(field -> field.getName() + " " + field.getType().getSimpleName())
                     .sorted()
                     .collect(Collectors.joining(","));
-            return new Kind(
+            return new ClassShape(
                     fields.isEmpty() ? 0 : HexFormat.fromHexDigitsToLong(Digest.of(text), 0, 10),
                     fields.stream()
                             .map(Field::getType)
-                            .allMatch(one -> one.isPrimitive()
-                                    || one.isEnum()
-                                    || one == String.class
-                                    || one.getSuperclass() == Number.class));
+                            .allMatch(fieldType -> fieldType.isPrimitive()
+                                    || fieldType.isEnum()
+                                    || fieldType == String.class
+                                    || fieldType.getSuperclass() == Number.class));
         }
     };
 
@@ -43,7 +43,7 @@ final class ValueShape {
 
     /** Whether the value has no fields of the application, like numbers and strings. */
     private static boolean isPlain(Object value) {
-        return value instanceof String || (ObjectFields.isWhole(value.getClass()) && !ObjectFields.isContainer(value));
+        return value instanceof String || (ObjectFields.isOpaque(value.getClass()) && !ObjectFields.isContainer(value));
     }
 
     /**
@@ -52,30 +52,30 @@ final class ValueShape {
      * @param value as the codec has made it: the loader's object may be of other classes, or load more when it is looked at
      */
     static long of(Object value) {
-        Kind outer = KINDS.get(value.getClass());
+        ClassShape outer = SHAPES.get(value.getClass());
         if (outer.flat && !ObjectFields.isContainer(value)) {
-            return outer.number;
+            return outer.hash;
         }
-        Set<Kind> kinds = new HashSet<>();
-        Set<Object> seen = Collections.newSetFromMap(new IdentityHashMap<>());
-        Deque<Object> open = new ArrayDeque<>();
-        open.add(value);
-        while (!open.isEmpty()) {
-            Object next = open.pop();
-            Kind kind = KINDS.get(next.getClass());
-            kinds.add(kind);
-            if ((!kind.flat || ObjectFields.isContainer(next)) && seen.add(next)) {
-                addParts(next, open);
+        Set<ClassShape> shapes = new HashSet<>();
+        Set<Object> visited = Collections.newSetFromMap(new IdentityHashMap<>());
+        Deque<Object> pending = new ArrayDeque<>();
+        pending.add(value);
+        while (!pending.isEmpty()) {
+            Object next = pending.pop();
+            ClassShape shape = SHAPES.get(next.getClass());
+            shapes.add(shape);
+            if ((!shape.flat || ObjectFields.isContainer(next)) && visited.add(next)) {
+                addParts(next, pending);
             }
         }
-        return kinds.stream().mapToLong(Kind::number).sum();
+        return shapes.stream().mapToLong(ClassShape::hash).sum();
     }
 
-    private static void addParts(Object whole, Deque<Object> open) {
+    private static void addParts(Object object, Deque<Object> pending) {
         try {
-            for (Object part : ObjectFields.parts(whole)) {
+            for (Object part : ObjectFields.parts(object)) {
                 if (part != null && !isPlain(part)) {
-                    open.add(part);
+                    pending.add(part);
                 }
             }
         } catch (RuntimeException e) {

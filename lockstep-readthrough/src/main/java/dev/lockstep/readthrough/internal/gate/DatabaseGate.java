@@ -1,20 +1,20 @@
 package dev.lockstep.readthrough.internal.gate;
 
 import dev.lockstep.readthrough.DatabaseException;
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.DedicatedConnection;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.jdbc.GateRow;
 import dev.lockstep.readthrough.internal.jdbc.GateTable;
-import dev.lockstep.readthrough.internal.jdbc.Locks;
-import dev.lockstep.readthrough.internal.jdbc.OwnConnection;
 import dev.lockstep.readthrough.internal.jdbc.SqlErrors;
-import dev.lockstep.readthrough.internal.primary.DatabasePrimary;
-import dev.lockstep.readthrough.internal.primary.GatedPrimary;
+import dev.lockstep.readthrough.internal.jdbc.WriterLocks;
+import dev.lockstep.readthrough.internal.primary.GatePrimaryTracker;
+import dev.lockstep.readthrough.internal.primary.PrimaryVerifier;
 import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateDecision;
-import dev.lockstep.readthrough.internal.protocol.GateDecision.SeenShard;
+import dev.lockstep.readthrough.internal.protocol.GateDecision.ObservedShard;
+import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.GateState;
-import dev.lockstep.readthrough.internal.protocol.KnownGate;
-import dev.lockstep.readthrough.internal.protocol.Lease;
+import dev.lockstep.readthrough.internal.protocol.NearLease;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Promise;
@@ -44,93 +44,104 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Reads the gate's row several times a second, and changes it when Redis has another history than it names. */
+/**
+ * Polls and updates the <em>gate</em>: the row in {@code lockstep_gate} that records which Redis entries are valid.
+ *
+ * <p>For each range of Redis slots, the row holds the primary's replication ID and a random <em>epoch ID</em>, which every cached entry
+ * carries. A Redis failover may undo deletions, but it also changes the replication ID. The poll thread then writes the new replication ID
+ * with a new epoch ID, which invalidates all entries of those slots. A writer that cannot reach Redis <em>closes</em> the slots instead, so
+ * that readers use the database.
+ *
+ * <p>The row also holds <em>near-cache leases</em>: how long writers must wait for in-process caches to drop a deleted key. The same
+ * dedicated connection checks for readers whether a writer holds the database lock of a key.
+ */
 public final class DatabaseGate implements Gate, AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseGate.class);
 
-    private static final long CALM = KnownGate.LASTS / 3;
-    private static final long LONGEST_CHANGE = TimeUnit.SECONDS.toNanos(3);
-    private static final long BUSY = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final long IDLE_POLL_NANOS = GateSnapshot.VALIDITY_NANOS / 3;
+    private static final long UPDATE_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final long FAST_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** MySQL takes a second to say that the table of locks is locked, and nobody reads the gate meanwhile. */
-    private static final long LOCKED_PAUSE = TimeUnit.SECONDS.toNanos(5);
+    /** MySQL takes a second to report that the lock table is locked, and the gate cannot be read meanwhile. */
+    private static final long TABLE_LOCKED_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    private final Supplier<Topology> redis;
-    private final LongSupplier clock;
-    private final Supplier<String> numbers;
-    private final Database database;
+    private final Supplier<Topology> redisTopology;
+    private final LongSupplier nanoClock;
+    private final Supplier<String> uniqueIds;
+    private final Dialect dialect;
     private final String schema;
-    private final GatedPrimary primary;
-    private final DatabasePrimary routes;
-    private final Locks locks;
+    private final GatePrimaryTracker primaryTracker;
+    private final PrimaryVerifier primaryVerifier;
+    private final WriterLocks locks;
     private final GateTable table;
-    private final Leases leases;
-    private final OwnConnection connection;
-    private final QueryRounds<Boolean, GateRow> readings = new QueryRounds<>(all -> read());
-    private final QueryRounds<BitSet, BitSet> questions = new QueryRounds<>(this::ask);
-    private final RivalRedisCheck rivalCheck = new RivalRedisCheck();
+    private final NearLeaseRequests leases;
+    private final DedicatedConnection dedicatedConnection;
+    private final QueryBatcher<Boolean, GateRow> rowReadBatcher = new QueryBatcher<>(all -> readRow());
+    private final QueryBatcher<BitSet, BitSet> lockCheckBatcher = new QueryBatcher<>(this::queryFreeLocks);
+    private final RedisConflictDetector conflictDetector = new RedisConflictDetector();
     private final Warnings warnings = new Warnings();
     private final Semaphore wakeUp = new Semaphore(0);
-    private final Thread thread = new Thread(this::run, "lockstep-gate");
+    private final Thread pollThread = new Thread(this::pollLoop, "lockstep-gate");
 
-    /** For readers: from valid rows only. */
-    private volatile @Nullable KnownGate belief;
-    /** For writers: from any row. If a row is not valid, all its numbers are replaced before a reader uses it. */
-    private volatile @Nullable KnownGate latest;
-    /** The last text that a writer has read; it stays the same for hours. */
-    private volatile Map.Entry<String, GateState> parsed = Map.entry("", GateState.NEW);
-    /** A writer was at another server that accepts writes: the database's address may lead there by now. */
-    private volatile boolean doubted;
+    /** The state for readers, from valid rows only. A row is invalid if it is new, or after a database crash or failover. */
+    private volatile @Nullable GateSnapshot readerSnapshot;
+    /** The state for writers, from any row. That is safe, since an invalid row gets new epoch IDs before any reader uses it. */
+    private volatile @Nullable GateSnapshot writerSnapshot;
+    /** Caches the last text parsed for a writer; it stays the same for hours. */
+    private volatile Map.Entry<String, GateState> lastParsed = Map.entry("", GateState.INITIAL);
+    /** Set when a writer used another writable server: the database's address may now lead there. */
+    private volatile boolean reconnectRequested;
 
-    private volatile String refused = "";
+    private volatile String lastRejectedServer = "";
     /** False while the thread waits for the database, and after a failed attempt. */
-    private volatile boolean answers = true;
+    private volatile boolean databaseResponsive = true;
 
-    private volatile long busyUntil;
-    private volatile long lockedUntil;
+    private volatile long fastPollUntilNanos;
+    private volatile long skipLockChecksUntilNanos;
     private volatile boolean closed;
 
     /**
-     * Reads the gate, and writes the histories of Redis into it if no process has done so yet.
+     * Reads the gate, records the current replication IDs if no process has done so, and starts polling.
      *
-     * @param own where its connection comes from
-     * @param numbers supplies words that are unique among all processes
-     * @throws SQLException if the database is not supported, or lacks a table or a right
+     * @param dataSource provides the dedicated connection
+     * @param uniqueIds supplies IDs that are unique among all processes
+     * @throws SQLException if the database is not supported, or a table or a privilege is missing
      */
-    public DatabaseGate(DataSource own, Supplier<Topology> redis, LongSupplier clock, Supplier<String> numbers)
+    public DatabaseGate(
+            DataSource dataSource, Supplier<Topology> redisTopology, LongSupplier nanoClock, Supplier<String> uniqueIds)
             throws SQLException {
-        this.redis = redis;
-        this.clock = clock;
-        this.numbers = numbers;
-        leases = new Leases(numbers);
-        connection = new OwnConnection(own);
-        busyUntil = clock.getAsLong();
-        lockedUntil = busyUntil;
+        this.redisTopology = redisTopology;
+        this.nanoClock = nanoClock;
+        this.uniqueIds = uniqueIds;
+        leases = new NearLeaseRequests(uniqueIds);
+        dedicatedConnection = new DedicatedConnection(dataSource);
+        fastPollUntilNanos = nanoClock.getAsLong();
+        skipLockChecksUntilNanos = fastPollUntilNanos;
         try {
-            connection.open();
-            database = connection.use(Database::of);
-            schema = connection.use(database::schema);
-            locks = new Locks(database, schema);
-            table = new GateTable(database);
-            primary = new GatedPrimary(database, table, schema, this::canRead, clock);
-            routes = new DatabasePrimary(primary);
-            connection.use(one -> {
-                locks.mustBeThere(one);
+            dedicatedConnection.open();
+            dialect = dedicatedConnection.use(Dialect::of);
+            schema = dedicatedConnection.use(dialect::findSchema);
+            locks = new WriterLocks(dialect, schema);
+            table = new GateTable(dialect);
+            primaryTracker = new GatePrimaryTracker(dialect, table, schema, this::canRead, nanoClock);
+            primaryVerifier = new PrimaryVerifier(primaryTracker);
+            dedicatedConnection.use(connection -> {
+                locks.verifyTable(connection);
                 return true;
             });
-            update(this::decision);
-            connection.use(routes::probe);
+            update(this::nextState);
+            dedicatedConnection.use(primaryVerifier::detectReadWriteSplit);
         } catch (SQLException | RuntimeException e) {
             close();
             throw e;
         }
-        thread.setDaemon(true);
-        thread.start();
+        pollThread.setDaemon(true);
+        pollThread.start();
     }
 
-    public Database database() {
-        return database;
+    public Dialect dialect() {
+        return dialect;
     }
 
     /** The schema of Lockstep's tables. */
@@ -139,30 +150,30 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /** The server that has last answered as the primary. */
-    public String server() {
-        return primary.server();
+    public String primaryServer() {
+        return primaryTracker.primaryServer();
     }
 
-    public DatabasePrimary primary() {
-        return routes;
+    public PrimaryVerifier primaryVerifier() {
+        return primaryVerifier;
     }
 
-    public Locks locks() {
+    public WriterLocks locks() {
         return locks;
     }
 
     @Override
-    public @Nullable GateState now() {
-        KnownGate known = belief;
-        if (known != null && known.holds(clock.getAsLong())) {
-            return known.gate();
+    public @Nullable GateState currentState() {
+        GateSnapshot snapshot = readerSnapshot;
+        if (snapshot != null && snapshot.isValidAt(nanoClock.getAsLong())) {
+            return snapshot.state();
         }
-        if (!answers) {
-            return null; // the reader would wait for a silent server, and then again for its load
+        if (!databaseResponsive) {
+            return null; // or the reader would time out twice: here and in its load
         }
         try {
-            return asked(readings, true).counts()
-                    ? Objects.requireNonNull(belief).gate()
+            return runBatched(rowReadBatcher, true).isValid()
+                    ? Objects.requireNonNull(readerSnapshot).state()
                     : null;
         } catch (SQLException e) {
             return null;
@@ -170,105 +181,109 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     @Override
-    public boolean allowsNear(int cache, long nanos) {
-        KnownGate known = belief;
-        long now = clock.getAsLong();
-        return known != null && known.holds(now) && known.allowsNear(cache, nanos, now);
+    public boolean allowsNearHits(int leaseId, long leaseNanos) {
+        GateSnapshot snapshot = readerSnapshot;
+        long nowNanos = nanoClock.getAsLong();
+        return snapshot != null
+                && snapshot.isValidAt(nowNanos)
+                && snapshot.allowsNearHits(leaseId, leaseNanos, nowNanos);
     }
 
     /** Makes writers wait at least this long for the near caches of a cache; 0 withdraws this process's lease. */
-    public void near(int cache, int millis) throws SQLException {
-        mustBeOpen();
+    public void requestNearLease(int leaseId, int leaseMillis) throws SQLException {
+        requireNotShutDown();
         try {
-            update(known -> leases.begun(known.gate(), cache, millis));
+            update(snapshot -> leases.request(snapshot.state(), leaseId, leaseMillis));
         } catch (SQLTransientException e) {
-            // The thread writes it once it can; near hits begin after that.
-            leases.begun(last(), cache, millis);
+            // The poll thread writes the lease later; near-cache hits begin after that.
+            leases.request(lastKnownState(), leaseId, leaseMillis);
         }
     }
 
     /** How long a writer has to wait for near caches after it has deleted a key of this cache. */
-    public long nearNanos(int cache) {
-        KnownGate known = latest();
-        long now = clock.getAsLong();
-        return known.holds(now) ? known.nearNanos(cache, now) : Lease.LONGEST.toNanos();
+    public long nearWaitNanos(int leaseId) {
+        GateSnapshot snapshot = writerSnapshot();
+        long nowNanos = nanoClock.getAsLong();
+        return snapshot.isValidAt(nowNanos)
+                ? snapshot.nearWaitNanos(leaseId, nowNanos)
+                : NearLease.MAX_DURATION.toNanos();
     }
 
     /** The last known state, without a query. */
-    public GateState last() {
-        return latest().gate();
+    public GateState lastKnownState() {
+        return writerSnapshot().state();
     }
 
-    private KnownGate latest() {
-        return Objects.requireNonNull(latest);
+    private GateSnapshot writerSnapshot() {
+        return Objects.requireNonNull(writerSnapshot);
     }
 
     /** For a writer: a state that was read after this call began. */
-    public KnownGate fresh() throws SQLException {
-        if (!asked(readings, true).counts()) {
-            notice();
+    public GateSnapshot readFresh() throws SQLException {
+        if (!runBatched(rowReadBatcher, true).isValid()) {
+            pollFaster();
         }
-        return latest();
+        return writerSnapshot();
     }
 
     private boolean canRead() {
         try {
-            fresh();
+            readFresh();
             return true;
         } catch (SQLException e) {
             return false;
         }
     }
 
-    /** Takes the row as a writer's connection read it. Returns that state: another read may precede the writer's locks. */
-    public KnownGate heard(long version, String text, long asked) throws DatabaseException {
-        Map.Entry<String, GateState> known = parsed;
-        if (!known.getKey().equals(text)) {
-            known = Map.entry(text, parse(GateTable.unmarked(text)));
-            parsed = known;
+    /** Records a row for writers. Returns a snapshot of exactly this row, since another thread's read may predate the writer's locks. */
+    public GateSnapshot updateWriterSnapshot(long version, String text, long queriedAtNanos) throws DatabaseException {
+        Map.Entry<String, GateState> parsed = lastParsed;
+        if (!parsed.getKey().equals(text)) {
+            parsed = Map.entry(text, parse(GateTable.stripServerTag(text)));
+            lastParsed = parsed;
         }
         synchronized (this) {
-            KnownGate before = latest();
-            long now = clock.getAsLong();
-            latest = before.after(known.getValue(), version, asked, now);
-            return before.after(known.getValue(), version, before.askedAt(), now);
+            GateSnapshot before = writerSnapshot();
+            long nowNanos = nanoClock.getAsLong();
+            writerSnapshot = before.updatedWith(parsed.getValue(), version, queriedAtNanos, nowNanos);
+            return before.updatedWith(parsed.getValue(), version, before.queriedAtNanos(), nowNanos);
         }
     }
 
-    public void mustBeOpen() throws SQLException {
+    public void requireNotShutDown() throws SQLException {
         if (closed) {
             throw new SQLException("The CachedDatabase is closed");
         }
     }
 
-    /** Refuses a writer whose locks are on another server, or in another database, where no reader asks for them. */
-    public void mustBeAt(String server) throws DatabaseException {
-        if (server.equals(primary.server())) {
+    /** Rejects a writer whose locks are on another server or in another database, where readers would not see them. */
+    public void requirePrimary(String server) throws DatabaseException {
+        if (server.equals(primaryTracker.primaryServer())) {
             return;
         }
         try {
-            fresh();
+            readFresh();
         } catch (SQLException e) {
-            if (!server.equals(refused)) {
+            if (!server.equals(lastRejectedServer)) {
                 return; // the primary is changing, and the writer has found the new one first
             }
         }
-        if (!server.equals(primary.server())) {
-            doubted = true;
-            refused = server;
+        if (!server.equals(primaryTracker.primaryServer())) {
+            reconnectRequested = true;
+            lastRejectedServer = server;
             throw new DatabaseException(
                     "This connection leads to another database (" + server + ") than the cache's own ("
-                            + primary.server()
+                            + primaryTracker.primaryServer()
                             + "), so that readers would not see its locks. Expected the connection of the transaction that"
                             + " changes the cached rows. Roll back, and pass that one.");
         }
     }
 
     @Override
-    public BitSet free(BitSet wanted) {
+    public BitSet freeLocks(BitSet lockIds) {
         try {
-            BitSet free = (BitSet) wanted.clone();
-            free.and(asked(questions, wanted));
+            BitSet free = (BitSet) lockIds.clone();
+            free.and(runBatched(lockCheckBatcher, lockIds));
             return free;
         } catch (SQLException e) {
             return new BitSet();
@@ -276,16 +291,17 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /** Which locks are free in the table of another schema. */
-    BitSet freeIn(String other, BitSet wanted) throws SQLException {
-        return connection.use(own -> new Locks(database, other).free(own, wanted));
+    BitSet freeLocksInSchema(String otherSchema, BitSet lockIds) throws SQLException {
+        return dedicatedConnection.use(
+                connection -> new WriterLocks(dialect, otherSchema).findFree(connection, lockIds));
     }
 
-    private <Q, A> A asked(QueryRounds<Q, A> rounds, Q question) throws SQLException {
+    private <Q, A> A runBatched(QueryBatcher<Q, A> batcher, Q request) throws SQLException {
         try {
-            return rounds.ask(question);
+            return batcher.execute(request);
         } catch (SQLException | RuntimeException e) {
-            if (answers) {
-                notice(); // so that the thread opens a connection now
+            if (databaseResponsive) {
+                pollFaster(); // so that the thread opens a connection now
             }
             throw e;
         } catch (Exception e) {
@@ -293,119 +309,120 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
-    private BitSet ask(List<BitSet> wanted) throws SQLException {
-        BitSet all = new BitSet(Locks.COUNT);
-        wanted.forEach(all::or);
-        if (clock.getAsLong() - lockedUntil < 0) {
+    private BitSet queryFreeLocks(List<BitSet> requests) throws SQLException {
+        BitSet all = new BitSet(WriterLocks.COUNT);
+        requests.forEach(all::or);
+        if (nanoClock.getAsLong() - skipLockChecksUntilNanos < 0) {
             return new BitSet();
         }
         try {
-            return connection.use(own -> locks.free(own, all));
+            return dedicatedConnection.use(connection -> locks.findFree(connection, all));
         } catch (DatabaseException e) {
             if (e.reason() != DatabaseException.Reason.TABLE_LOCKED) {
                 throw e;
             }
-            lockedUntil = clock.getAsLong() + LOCKED_PAUSE;
+            skipLockChecksUntilNanos = nanoClock.getAsLong() + TABLE_LOCKED_BACKOFF_NANOS;
             log.debug("The table lockstep_lock is locked, so caching is paused");
-            warnings.once("Values are not cached for now. {}", SqlErrors.said(e));
+            warnings.warnOnce("Values are not cached for now. {}", SqlErrors.oneLineMessage(e));
             return new BitSet();
         }
     }
 
-    /** Closes the gate for writers who cannot reach the primaries of these slots. */
-    public KnownGate close(Collection<Integer> slots) throws SQLException {
+    /** Disables caching for the shards of these slots, on behalf of a writer that cannot reach them. */
+    public GateSnapshot closeSlots(Collection<Integer> slots) throws SQLException {
         AtomicBoolean warned = new AtomicBoolean(); // the change is tried again while a transaction holds the row
-        return update(known -> {
-            GateState away = GateDecision.away(known.gate(), slots, numbers.get());
-            if (!away.equals(known.gate()) && !warned.getAndSet(true)) {
+        return update(snapshot -> {
+            GateState closedState = GateDecision.closeSlots(snapshot.state(), slots, uniqueIds.get());
+            if (!closedState.equals(snapshot.state()) && !warned.getAndSet(true)) {
                 log.warn("Redis cannot be reached, or refuses to delete: commits continue without it, and reads ask the"
                         + " database until it is back");
             }
-            return away;
+            return closedState;
         });
     }
 
-    /** Reads the gate more often for a while, until Redis has reported its new history and the gate names it. */
+    /** Polls more often for a while, so that a new replication ID is recorded quickly. */
     @Override
-    public void notice() {
-        long now = clock.getAsLong();
-        boolean wasCalm = now - busyUntil > 0;
-        busyUntil = now + GateDecision.PATIENCE + KnownGate.LASTS;
-        if (wasCalm) {
+    public void pollFaster() {
+        long nowNanos = nanoClock.getAsLong();
+        boolean wasIdle = nowNanos - fastPollUntilNanos > 0;
+        fastPollUntilNanos = nowNanos + GateDecision.SETTLE_NANOS + GateSnapshot.VALIDITY_NANOS;
+        if (wasIdle) {
             wakeUp.release();
         }
     }
 
-    /** Reads and changes the row until it matches the decision. */
-    private KnownGate update(Function<KnownGate, GateState> decision) throws SQLException {
-        long until = clock.getAsLong() + LONGEST_CHANGE;
+    /** Applies the decision by compare-and-set, and retries until the row matches it. */
+    private GateSnapshot update(Function<GateSnapshot, GateState> decision) throws SQLException {
+        long deadlineNanos = nanoClock.getAsLong() + UPDATE_TIMEOUT_NANOS;
         while (true) {
-            Optional<KnownGate> known = connection.use(own -> tryUpdate(own, decision));
-            if (known.isPresent()) {
-                return known.get();
+            Optional<GateSnapshot> snapshot = dedicatedConnection.use(connection -> tryUpdate(connection, decision));
+            if (snapshot.isPresent()) {
+                return snapshot.get();
             }
-            if (clock.getAsLong() - until > 0) {
+            if (nanoClock.getAsLong() - deadlineNanos > 0) {
                 throw new SQLTransientException(
                         "The row of lockstep_gate cannot be changed: an open transaction holds it. Roll back, and try again");
             }
-            LockSupport.parkNanos(BUSY); // others use the connection meanwhile
+            LockSupport.parkNanos(FAST_POLL_NANOS); // others use the connection meanwhile
         }
     }
 
     /** Empty if a transaction holds the row. */
-    private Optional<KnownGate> tryUpdate(Connection own, Function<KnownGate, GateState> decision) throws SQLException {
-        table.lookForAlive(own);
+    private Optional<GateSnapshot> tryUpdate(Connection connection, Function<GateSnapshot, GateState> decision)
+            throws SQLException {
+        table.detectAliveTable(connection);
         while (true) {
-            GateRow row = read(own);
-            KnownGate known = row.counts() ? belief : null;
-            GateState next = known == null ? renewed(own, parse(row.state())) : decision.apply(known);
-            if (known != null && next.equals(known.gate())) {
-                return Optional.of(known);
+            GateRow row = readRow(connection);
+            GateSnapshot snapshot = row.isValid() ? readerSnapshot : null;
+            GateState next = snapshot == null ? resetState(connection, parse(row.state())) : decision.apply(snapshot);
+            if (snapshot != null && next.equals(snapshot.state())) {
+                return Optional.of(snapshot);
             }
-            if (table.isHeld(own)) {
+            if (table.isRowLocked(connection)) {
                 return Optional.empty();
             }
-            table.change(own, row, next.text());
+            table.compareAndSet(connection, row, next.serialize());
         }
     }
 
-    private GateRow read() throws SQLException {
-        return connection.use(own -> read(own));
+    private GateRow readRow() throws SQLException {
+        return dedicatedConnection.use(connection -> readRow(connection));
     }
 
-    private GateRow read(Connection own) throws SQLException {
-        long asked = clock.getAsLong();
-        GateRow row = readAtPrimary(own, asked);
-        if (row.counts()) {
-            learn(parse(row.state()), row.version(), asked);
-        } else if (latest != null) {
-            heard(row.version(), row.state(), asked);
+    private GateRow readRow(Connection connection) throws SQLException {
+        long queriedAtNanos = nanoClock.getAsLong();
+        GateRow row = readAtPrimary(connection, queriedAtNanos);
+        if (row.isValid()) {
+            updateSnapshots(parse(row.state()), row.version(), queriedAtNanos);
+        } else if (writerSnapshot != null) {
+            updateWriterSnapshot(row.version(), row.state(), queriedAtNanos);
         }
         return row;
     }
 
-    private GateRow readAtPrimary(Connection own, long asked) throws SQLException {
+    private GateRow readAtPrimary(Connection connection, long queriedAtNanos) throws SQLException {
         GateRow row;
         try {
-            row = table.read(own);
+            row = table.read(connection);
         } catch (DatabaseException e) {
             if (e.reason() == DatabaseException.Reason.REPLICA) {
-                primary.onlyReads(table.server());
+                primaryTracker.onReadOnlyServer(table.server());
             }
             throw e;
         }
         try {
-            primary.heard(own, row, asked);
+            primaryTracker.onGateRead(connection, row, queriedAtNanos);
         } catch (DatabaseException e) {
-            distrust(); // writers on the new primary did not wait for this process
+            expireReaderSnapshot(); // writers on the new primary did not wait for this process
             throw e;
         }
         return row;
     }
 
-    private synchronized void distrust() {
-        KnownGate known = belief;
-        belief = known == null ? null : known.distrusted();
+    private synchronized void expireReaderSnapshot() {
+        GateSnapshot snapshot = readerSnapshot;
+        readerSnapshot = snapshot == null ? null : snapshot.expired();
     }
 
     private static GateState parse(String state) throws DatabaseException {
@@ -416,82 +433,87 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
-    private synchronized void learn(GateState state, long version, long asked) {
-        KnownGate before = belief;
-        long now = clock.getAsLong();
-        KnownGate after =
-                before == null ? KnownGate.first(state, version, asked, now) : before.after(state, version, asked, now);
-        belief = after;
-        if (log.isDebugEnabled() && (before == null || !before.gate().equals(after.gate()))) {
+    private synchronized void updateSnapshots(GateState state, long version, long queriedAtNanos) {
+        GateSnapshot before = readerSnapshot;
+        long nowNanos = nanoClock.getAsLong();
+        GateSnapshot after = before == null
+                ? GateSnapshot.first(state, version, queriedAtNanos, nowNanos)
+                : before.updatedWith(state, version, queriedAtNanos, nowNanos);
+        readerSnapshot = after;
+        if (log.isDebugEnabled() && (before == null || !before.state().equals(after.state()))) {
             log.debug(
                     "Version {} of lockstep_gate is in effect: {}",
                     version,
-                    after.gate().text());
+                    after.state().serialize());
         }
-        latest = before == null ? after : latest().after(state, version, asked, now);
+        writerSnapshot =
+                before == null ? after : writerSnapshot().updatedWith(state, version, queriedAtNanos, nowNanos);
     }
 
-    private GateState decision(KnownGate known) {
-        List<SeenShard> sights = sights();
-        GateState next = GateDecision.of(known, sights, clock.getAsLong(), numbers.get());
-        if (!next.equals(known.gate()) && rivalCheck.isOneTooMany(known.gate(), next, sights)) {
+    private GateState nextState(GateSnapshot snapshot) {
+        List<ObservedShard> shards = observeShards();
+        GateState next = GateDecision.nextState(snapshot, shards, nanoClock.getAsLong(), uniqueIds.get());
+        if (!next.equals(snapshot.state())
+                && conflictDetector.recordAndDetectConflict(snapshot.state(), next, shards)) {
             log.error("Another program keeps a cache of this database in another Redis, so both caches may"
                     + " show old values. All processes whose caches use the same table lockstep_gate need"
                     + " the same Redis; give the others tables of their own (another schema) if they cache"
                     + " other rows");
         }
-        return leases.kept(next);
+        return leases.restore(next);
     }
 
-    /** No process trusts the old state, so there is nothing to wait for. */
-    private GateState renewed(Connection own, GateState old) throws SQLException {
-        GateState state = old.renewed(numbers.get());
-        for (SeenShard sight : sights()) {
-            state = state.named(sight.slots(), sight.history(), numbers.get());
+    /** The replacement for an invalid row: new epoch IDs for all slots. No process trusts the old state, so no delay is needed. */
+    private GateState resetState(Connection connection, GateState old) throws SQLException {
+        GateState state = old.withNewEpoch(uniqueIds.get());
+        for (ObservedShard shard : observeShards()) {
+            state = state.withReplicationId(shard.slots(), shard.replicationId(), uniqueIds.get());
         }
-        boolean alone = old.allowsRenamedKeys() || (old.equals(GateState.NEW) && !table.hidesFirstRelease(own));
-        return alone ? state.with(Lease.NO_FIRST_RELEASE) : state;
+        // Legacy processes run Lockstep's first release, which names some keys differently.
+        boolean noLegacyProcesses = old.allowsNormalizedKeys()
+                || (old.equals(GateState.INITIAL) && !table.mayHideLegacyProcess(connection));
+        return noLegacyProcesses ? state.withLease(NearLease.NO_LEGACY_PROCESSES) : state;
     }
 
-    private List<SeenShard> sights() {
-        List<SeenShard> sights = new ArrayList<>();
-        Topology topology = redis.get();
-        String unkept = topology.unkeptPromises().get(Promise.DATABASE_CACHE);
-        if (unkept != null) {
-            // No reply of such an endpoint names the gate's history, so none is a hit.
-            warnings.once(
+    private List<ObservedShard> observeShards() {
+        List<ObservedShard> shards = new ArrayList<>();
+        Topology topology = redisTopology.get();
+        String unsupportedReason = topology.unkeptPromises().get(Promise.DATABASE_CACHE);
+        if (unsupportedReason != null) {
+            // Replies of such an endpoint carry no replication ID that matches the gate, so none is a hit.
+            warnings.warnOnce(
                     "Never-older caches keep nothing, and read each value from the database. {} Make them"
                             + " soon-equal, or use an endpoint that shows its replication.",
-                    Promise.describe(Map.of(Promise.DATABASE_CACHE, unkept)));
+                    Promise.describe(Map.of(Promise.DATABASE_CACHE, unsupportedReason)));
         }
         for (Shard shard : topology.shards()) {
             Node primary = shard.primary();
-            ReplicationInfo told = primary == null || !primary.reachable() ? null : primary.info();
-            if (told != null && told.role() == Role.PRIMARY) {
+            ReplicationInfo info = primary == null || !primary.reachable() ? null : primary.info();
+            if (info != null && info.role() == Role.PRIMARY) {
                 shard.slots()
-                        .forEach(slots ->
-                                sights.add(new SeenShard(slots, told.position().history(), told.parentHistory())));
+                        .forEach(slots -> shards.add(
+                                new ObservedShard(slots, info.position().history(), info.parentHistory())));
             }
         }
-        return sights;
+        return shards;
     }
 
-    private void run() {
+    private void pollLoop() {
         boolean failed = false;
         while (!closed) {
-            answers = false;
+            databaseResponsive = false;
             try {
-                if (doubted) {
-                    doubted = false;
-                    connection.discard();
+                if (reconnectRequested) {
+                    reconnectRequested = false;
+                    dedicatedConnection.discard();
                 }
-                boolean opened = connection.open();
-                update(this::decision);
+                boolean opened = dedicatedConnection.open();
+                update(this::nextState);
                 if (opened) {
-                    log.debug("Reconnected to the database at {}", primary.server());
-                    connection.use(routes::probe);
+                    log.debug("Reconnected to the database at {}", primaryTracker.primaryServer());
+                    dedicatedConnection.use(primaryVerifier::detectReadWriteSplit);
                 }
-                answers = true;
+                databaseResponsive = true;
                 if (failed) {
                     log.debug("The table lockstep_gate can be read again");
                 }
@@ -499,21 +521,21 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             } catch (SQLException | RuntimeException e) {
                 if (!failed && !closed) {
                     log.warn("The table lockstep_gate cannot be read, so reads bypass the cache: {}", e.getMessage());
-                    notice(); // the pool may have more connections that are dead, or lead to a demoted primary
+                    pollFaster(); // the pool may have more connections that are dead, or lead to a demoted primary
                 }
                 failed = true;
             }
             try {
-                pause();
+                awaitNextPoll();
             } catch (InterruptedException e) {
                 return;
             }
         }
     }
 
-    private void pause() throws InterruptedException {
-        long nanos = clock.getAsLong() - busyUntil > 0 ? CALM : BUSY;
-        if (wakeUp.tryAcquire(nanos, TimeUnit.NANOSECONDS)) {
+    private void awaitNextPoll() throws InterruptedException {
+        long intervalNanos = nanoClock.getAsLong() - fastPollUntilNanos > 0 ? IDLE_POLL_NANOS : FAST_POLL_NANOS;
+        if (wakeUp.tryAcquire(intervalNanos, TimeUnit.NANOSECONDS)) {
             wakeUp.drainPermits();
         }
     }
@@ -522,13 +544,13 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     public void close() {
         closed = true;
         wakeUp.release();
-        if (!leases.isEmpty()) {
+        if (!leases.hasWrittenNone()) {
             try {
-                update(known -> leases.ended(known.gate()));
+                update(snapshot -> leases.releaseAll(snapshot.state()));
             } catch (SQLException | RuntimeException e) {
                 log.debug("Writers still wait for near caches that are gone", e); // until the cache is made again
             }
         }
-        connection.close();
+        dedicatedConnection.close();
     }
 }

@@ -3,11 +3,11 @@ package dev.lockstep.readthrough.internal.jdbc;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 
 /**
- * The gate's row as it was read.
+ * The row of {@code lockstep_gate}, which records which Redis entries are valid, as read from the database.
  *
- * @param version grows by one with each change
- * @param state the text of a {@link GateState}
- * @param counts false if the database may have forgotten commits since this was written, or nobody has written it yet. Then
- *     the row only says which numbers are used up, and the caller must replace them all by {@link GateTable#change}
+ * @param version incremented by each update, for compare-and-set
+ * @param state a serialized {@link GateState}
+ * @param isValid false if the row was never written, or the database may have lost commits since then (in a crash or failover). The caller
+ *     must then invalidate all cached entries by writing a state with new epoch IDs
  */
-public record GateRow(long version, String state, boolean counts) {}
+public record GateRow(long version, String state, boolean isValid) {}

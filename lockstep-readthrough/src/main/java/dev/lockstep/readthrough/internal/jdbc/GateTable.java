@@ -2,7 +2,7 @@ package dev.lockstep.readthrough.internal.jdbc;
 
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.internal.format.Digest;
-import dev.lockstep.readthrough.internal.protocol.Lease;
+import dev.lockstep.readthrough.internal.protocol.NearLease;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
@@ -14,156 +14,159 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The gate as the database has it: one row, changed by compare and set.
+ * Reads and updates, by compare-and-set, the gate: the row of {@code lockstep_gate} that records which Redis entries are valid.
  *
- * <p>A crash or a failover may take back commits whose values are in Redis already. So the row carries a mark of the server that wrote
- * it and of that server's start, and is valid only on that server, until it stops. A process that finds another mark changes the gate
- * so that all entries in Redis are void. This needs nothing but an ordinary row, which every kind of replication carries.
+ * <p>A database crash or failover may lose commits whose values are already cached. So the row carries a <em>server tag</em>, a hash of the
+ * identity and start time of the server that wrote it. With any other tag the row is invalid, and the caller invalidates all entries in
+ * Redis. This needs only an ordinary row, which every kind of replication carries.
  *
- * <p>PostgreSQL recovers from the crash of one of its processes without a new start, and H2 has no server. There the row also needs one
- * in {@code lockstep_alive}, a table that does not survive a crash. That row is written after the gate, and names the gate's version: a
- * process that still reads the version before would trust it otherwise.
+ * <p>PostgreSQL recovers from the crash of one of its processes without a new start time, and H2 has no server. There the gate also needs
+ * an <em>alive row</em> in {@code lockstep_alive}, a table whose content does not survive a crash. That row is written after the gate and
+ * holds its version; otherwise a process that still reads the previous version would trust it.
  *
- * <p>MySQL needs no such table. But users of the first release empty it to reset the cache, so while it exists the gate needs a row
- * there, too.
+ * <p>MySQL needs no such table. But users of Lockstep's first release (<em>legacy</em> processes) empty it to reset the cache, so an alive
+ * row is required while the table exists.
  */
 public final class GateTable {
 
-    /** Looks like the lease of a cache that cannot exist, so that the first release reads the row, and leaves the mark alone. */
-    private static final String MARK = " " + Lease.PREFIX + "9999:";
+    /** Formatted as the near-cache lease of a nonexistent cache, so that legacy processes can parse the row and preserve the tag. */
+    private static final String SERVER_TAG_PREFIX = " " + NearLease.PREFIX + "9999:";
 
-    private static final Pattern MARKED = Pattern.compile(MARK + "([0-9a-z]+):0");
+    private static final Pattern SERVER_TAG_PATTERN = Pattern.compile(SERVER_TAG_PREFIX + "([0-9a-z]+):0");
 
     /** The server at the other end of a connection; a proxy or a driver may change the session behind it. */
-    private record Run(Connection connection, String session, String server, String mark) {}
+    private record ServerSession(Connection connection, String sessionId, String server, String serverTag) {}
 
-    private final Database database;
-    private final String read;
-    private final String readWithAlive;
-    private final String now;
+    private final Dialect dialect;
+    private final String readQuery;
+    private final String readWithAliveQuery;
+    private final String nowExpression;
     private final Warnings warnings = new Warnings();
-    private volatile @Nullable Run run;
+    private volatile @Nullable ServerSession serverSession;
     private volatile boolean writtenElsewhere;
     /** Whether the gate needs a row in {@code lockstep_alive}. */
-    private volatile boolean needsAlive;
-    /** The session in which MySQL has refused a statement on that table. */
-    private volatile @Nullable Run refusedAlive;
+    private volatile boolean needsAliveRow;
+    /** The session in which MySQL rejected a statement on {@code lockstep_alive}. */
+    private volatile @Nullable ServerSession aliveTableDeniedIn;
 
-    public GateTable(Database database) {
-        this.database = database;
-        now = switch (database) {
+    public GateTable(Dialect dialect) {
+        this.dialect = dialect;
+        nowExpression = switch (dialect) {
             case POSTGRESQL -> "clock_timestamp()";
             case MYSQL, MARIADB -> "utc_timestamp(6)"; // whatever the connection's time zone is
             case H2 -> "current_timestamp";
         };
-        String columns = "select version, state, " + database.refusesWrites() + ", " + database.server() + ", "
-                + (database.isMysql() ? "@@pseudo_thread_id, " : "0, ");
+        // Columns: 1 version, 2 state, 3 refuses writes, 4 server, 5 session ID, 6 has an alive row.
+        String columns = "select version, state, " + dialect.refusesWritesExpression() + ", "
+                + dialect.serverIdExpression() + ", " + (dialect.isMysql() ? "@@pseudo_thread_id, " : "0, ");
         String from = " from lockstep_gate where id = 1";
-        read = columns + "true" + from;
-        readWithAlive = columns + "exists (select 1 from lockstep_alive where "
-                + (database.isMysql() ? "" : "server in (1, 2) and ") + "since <= version)" + from;
-        needsAlive = !database.isMysql();
+        readQuery = columns + "true" + from;
+        readWithAliveQuery = columns + "exists (select 1 from lockstep_alive where "
+                + (dialect.isMysql() ? "" : "server in (1, 2) and ") + "since <= version)" + from;
+        needsAliveRow = !dialect.isMysql();
     }
 
     /** Finds out whether MySQL has the table {@code lockstep_alive}: a restore may bring it back at any time. */
-    public void lookForAlive(Connection own) throws SQLException {
-        if (database.isMysql() && !needsAlive && (refusedAlive == null || !refusedAlive.equals(run))) {
-            needsAlive = !engineOfAlive(own).isEmpty();
+    public void detectAliveTable(Connection connection) throws SQLException {
+        if (dialect.isMysql()
+                && !needsAliveRow
+                && (aliveTableDeniedIn == null || !aliveTableDeniedIn.equals(serverSession))) {
+            needsAliveRow = !aliveTableEngine(connection).isEmpty();
         }
     }
 
-    /** The table may be dropped or locked away while processes run, and the cache works without it. */
-    private void doWithoutAlive(SQLException refusal) {
-        needsAlive = false;
-        if (!(SqlErrors.explained(database, refusal) instanceof DatabaseException known && known.isTableMissing())) {
-            refusedAlive = run;
-            warnings.once(
+    /** The table may be dropped or become inaccessible at run time, and the cache works without it. */
+    private void ignoreAliveTable(SQLException error) {
+        needsAliveRow = false;
+        if (!(SqlErrors.translate(dialect, error) instanceof DatabaseException translated
+                && translated.isTableMissing())) {
+            aliveTableDeniedIn = serverSession;
+            warnings.warnOnce(
                     "Emptying the table lockstep_alive does not reset the cache, since the database refuses its use: {} Drop"
                             + " that table, and reset the cache by: update lockstep_gate set state = '', version = version + 1",
-                    SqlErrors.said(refusal));
+                    SqlErrors.oneLineMessage(error));
         }
     }
 
-    /** The state in the text of the row. */
-    public static String unmarked(String text) {
-        return MARKED.matcher(text).replaceAll("");
+    public static String stripServerTag(String text) {
+        return SERVER_TAG_PATTERN.matcher(text).replaceAll("");
     }
 
     /** The server that answered the last read; empty if none has. */
     public String server() {
-        Run last = run;
+        ServerSession last = serverSession;
         return last == null ? "" : last.server;
     }
 
-    /** The mark of that server, which changes when it restarts. */
-    public String mark() {
-        return Objects.requireNonNull(run).mark;
+    /** The tag of that server, which changes when it restarts. */
+    public String serverTag() {
+        return Objects.requireNonNull(serverSession).serverTag;
     }
 
-    /** Whether the row of the last read had another mark. */
+    /** Whether the row last read had another server tag. */
     public boolean wasWrittenElsewhere() {
         return writtenElsewhere;
     }
 
-    /** @param own a connection in autocommit, apart from the application's transactions */
-    public GateRow read(Connection own) throws SQLException {
-        IsolationChecks.mustBeInAutocommit(own);
+    /** @param connection a connection in autocommit, apart from the application's transactions */
+    public GateRow read(Connection connection) throws SQLException {
+        IsolationChecks.requireAutocommit(connection);
         try {
-            return read(own, needsAlive ? readWithAlive : read);
+            return read(connection, needsAliveRow ? readWithAliveQuery : readQuery);
         } catch (DatabaseException e) {
-            if (!database.isMysql() || !needsAlive) {
+            if (!dialect.isMysql() || !needsAliveRow) {
                 throw e;
             }
-            GateRow row = read(own, read); // fails as well unless that table was the reason
-            doWithoutAlive(e);
+            GateRow row = read(connection, readQuery); // fails as well unless that table was the reason
+            ignoreAliveTable(e);
             return row;
         }
     }
 
-    private GateRow read(Connection own, String query) throws SQLException {
-        try (PreparedStatement statement = own.prepareStatement(query);
+    private GateRow read(Connection connection, String query) throws SQLException {
+        try (PreparedStatement statement = connection.prepareStatement(query);
                 ResultSet row = statement.executeQuery()) {
             if (!row.next()) {
                 throw SqlErrors.rowsMissing(
-                        database,
+                        dialect,
                         "Table lockstep_gate has no row with the id 1. Expected the one that the migration puts there.");
             }
-            String here = identify(own, row.getString(5), row.getString(4));
+            String currentTag = currentServerTag(connection, row.getString(5), row.getString(4));
             if (row.getBoolean(3)) {
-                throw SqlErrors.replica();
+                throw SqlErrors.readOnlyError();
             }
             long version = row.getLong(1);
             String text = row.getString(2);
             boolean alive = row.getBoolean(6) && !text.isBlank();
-            Matcher mark = MARKED.matcher(text);
-            boolean marked = mark.find();
-            writtenElsewhere = marked && !mark.group(1).equals(here);
-            if (marked) {
-                return new GateRow(version, unmarked(text), alive && !writtenElsewhere);
+            Matcher tagMatcher = SERVER_TAG_PATTERN.matcher(text);
+            boolean tagged = tagMatcher.find();
+            writtenElsewhere = tagged && !tagMatcher.group(1).equals(currentTag);
+            if (tagged) {
+                return new GateRow(version, stripServerTag(text), alive && !writtenElsewhere);
             }
-            if (alive && (!database.isMysql() || isAliveInMemory(own, version))) {
-                write(own, version, text, "changed"); // the first release wrote it, and its values still count
-                return read(own);
+            if (alive && (!dialect.isMysql() || hasLegacyAliveRow(connection, version))) {
+                write(connection, version, text, "changed"); // a valid legacy row: add the tag, keep its timestamp
+                return read(connection);
             }
             return new GateRow(version, text, false);
         } catch (SQLException e) {
-            throw SqlErrors.explained(database, e);
+            throw SqlErrors.translate(dialect, e);
         }
     }
 
-    /** The mark of this server. Its start is asked for once in a session, since that costs MySQL far more than a row. */
-    private String identify(Connection own, String session, String server) throws SQLException {
-        Run known = run;
-        if (known == null || !known.equals(new Run(own, session, server, known.mark))) {
-            known = new Run(own, session, server, markOf(own, server));
-            run = known;
+    /** Cached per session, since querying the start time costs MySQL far more than reading a row. */
+    private String currentServerTag(Connection connection, String sessionId, String server) throws SQLException {
+        ServerSession current = serverSession;
+        if (current == null || !current.equals(new ServerSession(connection, sessionId, server, current.serverTag))) {
+            current = new ServerSession(connection, sessionId, server, computeServerTag(connection, server));
+            serverSession = current;
         }
-        return known.mark;
+        return current.serverTag;
     }
 
-    private String markOf(Connection connection, String server) throws SQLException {
-        String query = database.start();
-        String start = query == null ? "" : Sql.text(connection, query);
+    private String computeServerTag(Connection connection, String server) throws SQLException {
+        String query = dialect.startTimeQuery();
+        String start = query == null ? "" : Sql.queryString(connection, query);
         if (query != null && start.isEmpty()) {
             throw new DatabaseException("This server does not say when it started, so that a crash would go unnoticed."
                     + " Expected an answer to: " + query + ". Use a cache that is soon-equal beside it.");
@@ -171,109 +174,115 @@ public final class GateTable {
         return Digest.of(server + " " + start);
     }
 
-    /** Whether the first release could go on with a new gate and not renew it, which would hide that it is there. */
-    public boolean hidesFirstRelease(Connection own) throws SQLException {
-        return database.isMysql()
-                && !engineOfAlive(own).isEmpty()
-                && Sql.is(own, "exists (select 1 from lockstep_alive where server >= 0)");
+    /** Whether a legacy process could accept a new gate without resetting it, and so remain undetected. */
+    public boolean mayHideLegacyProcess(Connection connection) throws SQLException {
+        return dialect.isMysql()
+                && !aliveTableEngine(connection).isEmpty()
+                && Sql.queryBoolean(connection, "exists (select 1 from lockstep_alive where server >= 0)");
     }
 
-    private static String engineOfAlive(Connection own) throws SQLException {
-        return Sql.text(
-                own,
+    private static String aliveTableEngine(Connection connection) throws SQLException {
+        return Sql.queryString(
+                connection,
                 "select engine from information_schema.tables where table_schema = database() and table_name = 'lockstep_alive'");
     }
 
     /** Whether a change would have to wait: a writer may hold the row, and may itself wait for this connection. */
-    public boolean isHeld(Connection own) throws SQLException {
+    public boolean isRowLocked(Connection connection) throws SQLException {
         try {
-            return Sql.text(own, "select id from lockstep_gate where id = 1 for update skip locked")
+            return Sql.queryString(connection, "select id from lockstep_gate where id = 1 for update skip locked")
                     .isEmpty();
         } catch (SQLException e) {
-            throw SqlErrors.explained(database, e);
+            throw SqlErrors.translate(dialect, e);
         }
     }
 
-    /** How the first release notices a crash of MySQL. */
-    private static boolean isAliveInMemory(Connection own, long version) throws SQLException {
-        return engineOfAlive(own).equals("MEMORY")
-                && Sql.is(
-                        own,
+    /** The check by which legacy processes detect a MySQL crash: a MEMORY table loses its rows. */
+    private static boolean hasLegacyAliveRow(Connection connection, long version) throws SQLException {
+        return aliveTableEngine(connection).equals("MEMORY")
+                && Sql.queryBoolean(
+                        connection,
                         "exists (select 1 from lockstep_alive where server = @@server_id and since <= " + version
                                 + ")");
     }
 
     /** The version of the row on another server, if that server has written it itself; else -1. */
-    public long ownVersion(Connection other, String schema, String server) throws SQLException {
-        String row = Sql.text(
+    public long versionIfWrittenBy(Connection other, String schema, String server) throws SQLException {
+        String row = Sql.queryString(
                 other,
-                "select concat(version, ' ', state) from " + database.table(schema, "lockstep_gate") + " where id = 1");
-        Matcher mark = MARKED.matcher(row);
-        return mark.find() && mark.group(1).equals(markOf(other, server))
+                "select concat(version, ' ', state) from " + dialect.qualifiedTable(schema, "lockstep_gate")
+                        + " where id = 1");
+        Matcher tagMatcher = SERVER_TAG_PATTERN.matcher(row);
+        return tagMatcher.find() && tagMatcher.group(1).equals(computeServerTag(other, server))
                 ? Long.parseLong(row.substring(0, row.indexOf(' ')))
                 : -1;
     }
 
     /**
-     * Gives the gate a new state if it still is as it was seen.
+     * Writes a new state if the row still has the expected version.
      *
-     * @param own the connection that has {@linkplain #read read} the row
-     * @param state if what was seen does not {@linkplain GateRow#counts count}, one in which every number is new
+     * @param connection the connection that read the row
+     * @param state must have only new epoch IDs, which invalidates all entries, if the expected row is invalid
      * @return false if another process was faster: read again
      */
-    public boolean change(Connection own, GateRow seen, String state) throws SQLException {
-        IsolationChecks.mustBeInAutocommit(own);
+    public boolean compareAndSet(Connection connection, GateRow expected, String state) throws SQLException {
+        IsolationChecks.requireAutocommit(connection);
         try {
-            boolean changed = write(own, seen.version(), state, now);
-            if (changed && !seen.counts() && !database.isMysql()) {
-                // The first release accepts only 1. It renews the gate when it finds 2, and so shows that it is there.
-                revive(own, state.contains(Lease.NO_FIRST_RELEASE.text()) ? 2 : 1, seen.version() + 1);
-            } else if (changed && !seen.counts() && needsAlive) {
-                addAlive(own, state, seen.version() + 1);
+            boolean changed = write(connection, expected.version(), state, nowExpression);
+            if (changed && !expected.isValid() && !dialect.isMysql()) {
+                // Legacy processes accept only format 1. On finding 2 they reset the gate, which reveals them.
+                upsertAliveRow(
+                        connection,
+                        state.contains(NearLease.NO_LEGACY_PROCESSES.serialize()) ? 2 : 1,
+                        expected.version() + 1);
+            } else if (changed && !expected.isValid() && needsAliveRow) {
+                insertMysqlAliveRow(connection, state, expected.version() + 1);
             }
             return changed;
         } catch (SQLException e) {
-            throw SqlErrors.explained(database, e);
+            throw SqlErrors.translate(dialect, e);
         }
     }
 
-    private boolean write(Connection own, long version, String state, String time) throws SQLException {
-        try (PreparedStatement change =
-                own.prepareStatement("update lockstep_gate set version = version + 1, state = ?, changed = " + time
-                        + " where id = 1 and version = ?")) {
-            change.setString(1, state + MARK + mark() + ":0");
-            change.setLong(2, version);
-            return change.executeUpdate() > 0;
+    private boolean write(Connection connection, long version, String state, String changedExpression)
+            throws SQLException {
+        try (PreparedStatement update =
+                connection.prepareStatement("update lockstep_gate set version = version + 1, state = ?, changed = "
+                        + changedExpression + " where id = 1 and version = ?")) {
+            update.setString(1, state + SERVER_TAG_PREFIX + serverTag() + ":0");
+            update.setLong(2, version);
+            return update.executeUpdate() > 0;
         }
     }
 
     /**
-     * Gives MySQL's table a row whose loss shows the next reset. The row has an id of its own and is never changed, since a replica
-     * stops at a row that it has already, or has lost in a restart. It names no server, so the first release still renews the gate.
+     * Inserts a row whose loss signals the next reset. It has a unique ID and is never updated, since a replica stops at a row that it
+     * already has, or has lost in a restart. Its server is -1, so legacy processes still reset the gate.
      */
-    private void addAlive(Connection own, String state, long since) {
-        try (PreparedStatement add =
-                own.prepareStatement("insert into lockstep_alive (id, server, since) values (?, -1, ?)")) {
-            if (!Sql.is(own, "exists (select 1 from lockstep_alive where since <= " + since + ")")) {
-                add.setInt(1, state.hashCode() | Integer.MIN_VALUE); // a renewed state has random numbers
-                add.setLong(2, since);
-                add.executeUpdate();
+    private void insertMysqlAliveRow(Connection connection, String state, long sinceVersion) {
+        try (PreparedStatement insert =
+                connection.prepareStatement("insert into lockstep_alive (id, server, since) values (?, -1, ?)")) {
+            if (!Sql.queryBoolean(
+                    connection, "exists (select 1 from lockstep_alive where since <= " + sinceVersion + ")")) {
+                insert.setInt(1, state.hashCode() | Integer.MIN_VALUE); // a reset state has random epoch IDs
+                insert.setLong(2, sinceVersion);
+                insert.executeUpdate();
             }
         } catch (SQLException e) {
-            doWithoutAlive(e);
+            ignoreAliveTable(e);
         }
     }
 
-    private void revive(Connection own, int format, long since) throws SQLException {
+    private void upsertAliveRow(Connection connection, int format, long sinceVersion) throws SQLException {
         String row = " into lockstep_alive (id, server, since) values (1, ?, ?)";
-        try (PreparedStatement put = own.prepareStatement(
-                database == Database.H2
+        try (PreparedStatement upsert = connection.prepareStatement(
+                dialect == Dialect.H2
                         ? "merge" + row
                         : "insert" + row
                                 + " on conflict (id) do update set server = excluded.server, since = excluded.since")) {
-            put.setLong(1, format);
-            put.setLong(2, since);
-            put.executeUpdate();
+            upsert.setLong(1, format);
+            upsert.setLong(2, sinceVersion);
+            upsert.executeUpdate();
         }
     }
 }

@@ -10,7 +10,7 @@ public final class IsolationChecks {
     private IsolationChecks() {}
 
     /** For a writer's locks, which last as long as its transaction. */
-    static void mustBeInTransaction(Connection connection) throws SQLException {
+    static void requireTransaction(Connection connection) throws SQLException {
         if (connection.getAutoCommit()) {
             throw new DatabaseException(
                     "This connection is in autocommit, so that a lock would end with the statement that"
@@ -19,11 +19,11 @@ public final class IsolationChecks {
         }
     }
 
-    /** For reads of the locks and the gate, which must see what is committed now, and leave no lock behind. */
-    static void mustBeInAutocommit(Connection connection) throws SQLException {
+    /** For the cache's own queries, which must see the latest commits and leave no lock behind. */
+    static void requireAutocommit(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()) {
             throw new DatabaseException(
-                    "This connection is in a transaction, " + isolation(connection) + ", which may show"
+                    "This connection is in a transaction, " + isolationName(connection) + ", which may show"
                             + " what was committed when it began, and keeps each lock until it ends. Expected a connection in"
                             + " autocommit. Use one of its own, apart from the application's transactions.");
         }
@@ -34,23 +34,23 @@ public final class IsolationChecks {
      * it may never be committed. In a transaction of a higher isolation (MySQL's default is one) it may be older; a snapshot
      * does not say when it was taken, so each one counts as old.
      */
-    public static boolean isNewest(Connection load) throws SQLException {
-        int isolation = load.getTransactionIsolation();
+    public static boolean readsLatestCommitted(Connection connection) throws SQLException {
+        int isolation = connection.getTransactionIsolation();
         return isolation == Connection.TRANSACTION_READ_COMMITTED
-                || (isolation > Connection.TRANSACTION_READ_COMMITTED && load.getAutoCommit());
+                || (isolation > Connection.TRANSACTION_READ_COMMITTED && connection.getAutoCommit());
     }
 
     /** For a load whose value will be cached. */
-    public static void mustBeNewest(Connection load) throws SQLException {
-        if (!isNewest(load)) {
+    public static void requireLatestCommitted(Connection connection) throws SQLException {
+        if (!readsLatestCommitted(connection)) {
             throw new DatabaseException(
-                    "This connection is " + isolation(load) + ": what it reads may be older than the last"
+                    "This connection is " + isolationName(connection) + ": what it reads may be older than the last"
                             + " commit, or not committed at all. Expected READ COMMITTED, or a higher isolation in autocommit, for"
                             + " what others will be shown. Load on such a connection, or do not put this value into the cache.");
         }
     }
 
-    private static String isolation(Connection connection) throws SQLException {
+    private static String isolationName(Connection connection) throws SQLException {
         return switch (connection.getTransactionIsolation()) {
             case Connection.TRANSACTION_READ_UNCOMMITTED -> "READ UNCOMMITTED";
             case Connection.TRANSACTION_READ_COMMITTED -> "READ COMMITTED";

@@ -40,7 +40,7 @@ public final class MysqlSession {
 
     /** The state as of the last successful statement. Sends no query. */
     public static State state(Connection connection) throws SQLException {
-        Connection physical = Sql.physical(connection);
+        Connection physical = Sql.physicalConnection(connection);
         try {
             return switch (physical.getClass().getName()) {
                 case "com.mysql.cj.jdbc.ConnectionImpl" ->
@@ -66,7 +66,7 @@ public final class MysqlSession {
         long sum = 0;
         int counters = 0;
         // Not through the pool, whose SQL firewall may refuse SHOW.
-        try (Statement statement = Sql.physical(connection).createStatement();
+        try (Statement statement = Sql.physicalConnection(connection).createStatement();
                 ResultSet rows = statement.executeQuery(COUNT_WRITES)) {
             for (; rows.next(); counters++) {
                 sum += rows.getLong(2);

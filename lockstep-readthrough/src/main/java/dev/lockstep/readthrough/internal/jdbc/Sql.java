@@ -10,31 +10,31 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.WeakHashMap;
 
-/** Queries with one answer, and other small things that JDBC makes long. */
+/** JDBC shortcuts: single-value queries, and access to the connections behind a pool's wrappers. */
 public final class Sql {
 
     private Sql() {}
 
     /** The first column of the first row; empty if there is none, or if it is null. */
-    public static String text(Connection connection, String query) throws SQLException {
+    public static String queryString(Connection connection, String query) throws SQLException {
         try (PreparedStatement statement = connection.prepareStatement(query);
                 ResultSet row = statement.executeQuery()) {
             return row.next() ? Objects.toString(row.getString(1), "") : "";
         }
     }
 
-    public static boolean is(Connection connection, String expression) throws SQLException {
-        return text(connection, "select case when " + expression + " then 1 else 0 end")
+    public static boolean queryBoolean(Connection connection, String expression) throws SQLException {
+        return queryString(connection, "select case when " + expression + " then 1 else 0 end")
                 .equals("1");
     }
 
     /** The connection as its pool has handed it out. Frameworks put a new wrapper around it for each use. */
-    public static Connection borrowed(Connection connection) throws SQLException {
+    public static Connection pooledConnection(Connection connection) throws SQLException {
         return Objects.requireNonNullElse(connection.getMetaData().getConnection(), connection);
     }
 
     /** The driver's connection behind a pool's. HikariCP replaces a broken one by an object that cannot even be a key of a map. */
-    public static Connection physical(Connection connection) throws SQLException {
+    public static Connection physicalConnection(Connection connection) throws SQLException {
         Connection physical = connection.unwrap(Connection.class);
         if (physical.isClosed()) {
             throw new SQLNonTransientConnectionException("The connection is closed", "08003");
@@ -43,15 +43,15 @@ public final class Sql {
     }
 
     /** A map that forgets a connection when its pool does. */
-    public static <V> Map<Connection, V> byConnection() {
+    public static <V> Map<Connection, V> newWeakConnectionMap() {
         return Collections.synchronizedMap(new WeakHashMap<>());
     }
 
     /** Ends a connection for good: after a plain close, its pool would hand it out again. */
     public static void discard(Connection connection) {
         try (connection) {
-            physical(connection).abort(Runnable::run); // not every pool implements abort
-            text(connection, "select 1");
+            physicalConnection(connection).abort(Runnable::run); // not every pool implements abort
+            queryString(connection, "select 1");
         } catch (SQLException | RuntimeException e) {
             // As intended: the pool learns from this failure that the connection has ended.
         }

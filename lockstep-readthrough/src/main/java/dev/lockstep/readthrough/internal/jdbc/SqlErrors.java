@@ -4,34 +4,34 @@ import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.DatabaseException.Reason;
 import java.sql.SQLException;
 
-/** Turns a database's lasting errors into exceptions that have a reason and say what to do. */
+/** Translates permanent database errors into exceptions that have a reason and say what to do. */
 public final class SqlErrors {
 
     private SqlErrors() {}
 
-    /** The same exception, or a better one if the reason is known to be the tables, the rights or a replica. */
-    public static SQLException explained(Database database, SQLException refusal) {
-        if (refusal instanceof DatabaseException) {
-            return refusal;
+    /** Returns a {@link DatabaseException} for a missing table, a missing privilege or a read-only server; otherwise the same exception. */
+    public static SQLException translate(Dialect dialect, SQLException error) {
+        if (error instanceof DatabaseException) {
+            return error;
         }
-        String state = String.valueOf(refusal.getSQLState());
-        int code = refusal.getErrorCode();
-        boolean missing = switch (database) {
+        String state = String.valueOf(error.getSQLState());
+        int code = error.getErrorCode();
+        boolean missing = switch (dialect) {
             case POSTGRESQL -> state.equals("42P01") || state.equals("42703");
-            // The first is a connection to no schema at all.
+            // 3D000: the connection has no default schema.
             case MYSQL, MARIADB, H2 -> state.matches("3D000|42S0[234]|42S22");
         };
         if (missing) {
             return new DatabaseException(
                     Reason.TABLE_MISSING,
-                    "A table of Lockstep is missing: " + said(refusal)
+                    "A table of Lockstep is missing: " + oneLineMessage(error)
                             + " Expected it where this connection looks for tables"
-                            + " without a schema's name. Run the migration for " + database + ", "
-                            + database.migrationFile()
+                            + " without a schema's name. Run the migration for " + dialect + ", "
+                            + dialect.migrationFile()
                             + " in the jar of lockstep-readthrough.",
-                    refusal);
+                    error);
         }
-        boolean forbidden = switch (database) {
+        boolean forbidden = switch (dialect) {
             case POSTGRESQL -> state.equals("42501");
             case MYSQL, MARIADB -> code == 1142 || code == 1143 || code == 1044;
             case H2 -> code == 90096;
@@ -39,43 +39,43 @@ public final class SqlErrors {
         if (forbidden) {
             return new DatabaseException(
                     Reason.RIGHT_MISSING,
-                    "The user of this connection lacks a permission: " + said(refusal)
-                            + " Expected those that the last lines of " + database.migrationFile()
+                    "The user of this connection lacks a permission: " + oneLineMessage(error)
+                            + " Expected those that the last lines of " + dialect.migrationFile()
                             + " name. Grant them.",
-                    refusal);
+                    error);
         }
-        boolean readOnly = switch (database) {
-            // The first is what a replica says of a table that is not logged, and so is not there.
+        boolean readOnly = switch (dialect) {
+            // 0A000: a replica cannot access an unlogged table.
             case POSTGRESQL -> state.equals("0A000") || state.equals("25006");
             case MYSQL, MARIADB -> code == 1290 || code == 1792 || code == 1836;
             case H2 -> code == 90097;
         };
-        return readOnly ? new DatabaseException(Reason.REPLICA, onlyReads(said(refusal)), refusal) : refusal;
+        return readOnly ? new DatabaseException(Reason.REPLICA, readOnlyMessage(oneLineMessage(error)), error) : error;
     }
 
     /** A table lacks rows that the migration inserts. */
-    static DatabaseException rowsMissing(Database database, String seenAndExpected) {
+    static DatabaseException rowsMissing(Dialect dialect, String seenAndExpected) {
         return new DatabaseException(
                 Reason.TABLE_MISSING,
-                seenAndExpected + " Run the migration for " + database + " again, " + database.migrationFile()
+                seenAndExpected + " Run the migration for " + dialect + " again, " + dialect.migrationFile()
                         + " in the jar of lockstep-readthrough: it adds what is missing.");
     }
 
     /** This connection leads to a copy of the database, which does not see the writers' locks. */
-    static DatabaseException replica() {
+    static DatabaseException readOnlyError() {
         return new DatabaseException(
-                Reason.REPLICA, onlyReads("the server says that it is a replica, or accepts no writes."));
+                Reason.REPLICA, readOnlyMessage("the server says that it is a replica, or accepts no writes."));
     }
 
-    private static String onlyReads(String seen) {
-        return "This connection only reads: " + seen
+    private static String readOnlyMessage(String detail) {
+        return "This connection only reads: " + detail
                 + " Expected one to the server that accepts the writes, since locks and"
                 + " the newest commits are only there. Connect to that one, and not for reading only.";
     }
 
     /** In one line, with a full stop. */
-    public static String said(SQLException refusal) {
-        String message = String.valueOf(refusal.getMessage()).strip().replaceAll("\\s+", " ");
+    public static String oneLineMessage(SQLException error) {
+        String message = String.valueOf(error.getMessage()).strip().replaceAll("\\s+", " ");
         return message.endsWith(".") ? message : message + ".";
     }
 }

@@ -31,28 +31,31 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 import org.jspecify.annotations.Nullable;
 
-/** Opens a binlog at its end, at the server of a JDBC connection, and with at least that connection's protection. */
+/**
+ * Streams the binlog from its current end. It connects to the same server as a given JDBC connection, with TLS settings that are at least
+ * as strict.
+ */
 final class BinlogConnection {
 
     private static final Pattern HOST = Pattern.compile("(?:.*@)?(\\[[^]]+]|[^:()]+)(?::(\\d+))?");
-    private static final int USUAL_PORT = 3306;
+    private static final int DEFAULT_PORT = 3306;
 
-    /** The server notices that a follower has gone only when it writes to it, and during a backup it logs nothing. */
+    /** The server notices a dead client only when it writes to it, and during a backup it logs nothing. */
     private static final int HEARTBEAT_MILLIS = 1_000;
 
     private final Login login;
     private final String user;
     /** That of the JDBC connection, such as TLSv1.3; empty if it is not encrypted. */
-    private final String protocol;
+    private final String tlsProtocol;
 
     private final long serverId;
 
-    BinlogConnection(Login login, Connection sql) throws SQLException {
+    BinlogConnection(Login login, Connection jdbcConnection) throws SQLException {
         this.login = login;
-        Row told = Row.one(sql, "select user(), @@server_id");
-        user = told.text(0).substring(0, told.text(0).lastIndexOf('@'));
-        serverId = Long.parseLong(told.text(1));
-        protocol = Row.ofPlain(sql, "show session status like 'Ssl_version'").stream()
+        Row identity = Row.queryOne(jdbcConnection, "select user(), @@server_id");
+        user = identity.text(0).substring(0, identity.text(0).lastIndexOf('@'));
+        serverId = Long.parseLong(identity.text(1));
+        tlsProtocol = Row.executeUnprepared(jdbcConnection, "show session status like 'Ssl_version'").stream()
                 .map(row -> row.text(1))
                 .findFirst()
                 .orElse("");
@@ -61,9 +64,9 @@ final class BinlogConnection {
     /**
      * Returns when the server has begun to send its log.
      *
-     * @param id as a replica; the same one would end another reader
+     * @param replicaServerId must be unique, since the server disconnects another reader with the same ID
      */
-    void open(long id, BinlogEvents events, Inbox inbox, Connections connections)
+    void open(long replicaServerId, BinlogEventHandler events, ChangeBuffer buffer, LogResources resources)
             throws SQLException, InterruptedException {
         SQLException failure = new WrongSetUpException(
                 "No host of " + login
@@ -74,20 +77,20 @@ final class BinlogConnection {
             if (host.matches()) {
                 BinaryLogClient client = new BinaryLogClient(
                         host.group(1),
-                        host.group(2) == null ? USUAL_PORT : Integer.parseInt(host.group(2)),
+                        host.group(2) == null ? DEFAULT_PORT : Integer.parseInt(host.group(2)),
                         user,
                         Objects.requireNonNullElse(login.password(), Objects.toString(login.setting("password"), "")));
-                client.setServerId(id);
+                client.setServerId(replicaServerId);
                 try {
-                    if (connect(client, events, inbox, connections)) {
+                    if (connect(client, events, buffer, resources)) {
                         return;
                     }
                 } catch (ExecutionException | TimeoutException e) {
-                    Throwable why = Objects.requireNonNullElse(e.getCause(), e);
+                    Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
                     failure = new SQLException(
-                            "The follower cannot open the log at " + address.replaceFirst(".*@", "") + ": " + why,
-                            why instanceof ServerException refusal ? refusal.getSqlState() : null,
-                            why);
+                            "The follower cannot open the log at " + address.replaceFirst(".*@", "") + ": " + cause,
+                            cause instanceof ServerException serverError ? serverError.getSqlState() : null,
+                            cause);
                 }
             }
         }
@@ -95,46 +98,49 @@ final class BinlogConnection {
     }
 
     /** Returns false if it has reached another server. */
-    private boolean connect(BinaryLogClient client, BinlogEvents events, Inbox inbox, Connections connections)
+    private boolean connect(
+            BinaryLogClient client, BinlogEventHandler events, ChangeBuffer buffer, LogResources resources)
             throws SQLException, InterruptedException, ExecutionException, TimeoutException {
         Socket socket = new Socket();
-        connections.add(socket);
+        resources.add(socket);
         client.setSocketFactory(() -> socket);
-        client.setConnectTimeout(Connections.SILENCE_MILLIS);
+        client.setConnectTimeout(LogResources.NETWORK_TIMEOUT_MILLIS);
         client.setKeepAlive(false);
         client.setHeartbeatInterval(HEARTBEAT_MILLIS);
         client.setEventDeserializer(events.newDecoder());
-        protect(client);
-        CompletableFuture<Boolean> begun = new CompletableFuture<>();
-        Consumer<Throwable> fail = why -> {
-            if (!begun.completeExceptionally(why) && !begun.isCompletedExceptionally() && begun.join()) {
-                inbox.fail(why);
+        configureTls(client);
+        CompletableFuture<Boolean> reachedExpectedServer = new CompletableFuture<>();
+        Consumer<Throwable> fail = cause -> {
+            if (!reachedExpectedServer.completeExceptionally(cause)
+                    && !reachedExpectedServer.isCompletedExceptionally()
+                    && reachedExpectedServer.join()) {
+                buffer.fail(cause);
             }
         };
         client.registerLifecycleListener(new BinaryLogClient.AbstractLifecycleListener() {
             @Override // the library would skip the event, and go on
-            public void onEventDeserializationFailure(BinaryLogClient same, Exception e) {
-                fail.accept(new Gap(
-                        Cause.NO_KEYS,
+            public void onEventDeserializationFailure(BinaryLogClient source, Exception e) {
+                fail.accept(new LogGapException(
+                        ClearCause.NO_KEYS,
                         "the log has an event that cannot be read: " + Objects.requireNonNullElse(e.getCause(), e)));
             }
 
             @Override
-            public void onCommunicationFailure(BinaryLogClient same, Exception e) {
+            public void onCommunicationFailure(BinaryLogClient source, Exception e) {
                 fail.accept(e);
             }
         });
         client.registerEventListener(event -> {
-            begun.complete(client.getMasterServerId() == serverId);
+            reachedExpectedServer.complete(client.getMasterServerId() == serverId);
             try {
-                if (begun.join()) {
-                    events.read(event);
+                if (reachedExpectedServer.join()) {
+                    events.onEvent(event);
                 }
-            } catch (Gap | RuntimeException e) {
+            } catch (LogGapException | RuntimeException e) {
                 fail.accept(e); // the library would only log it
             }
         });
-        Connections.startReader(() -> {
+        LogResources.startReader(() -> {
             try (socket) {
                 client.connect();
                 fail.accept(new IOException("the connection was closed"));
@@ -142,13 +148,13 @@ final class BinlogConnection {
                 fail.accept(e);
             }
         });
-        boolean isRight = false;
+        boolean connected = false;
         try {
-            isRight = begun.get(Connections.SILENCE_MILLIS, TimeUnit.MILLISECONDS);
-            return isRight;
+            connected = reachedExpectedServer.get(LogResources.NETWORK_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            return connected;
         } finally {
-            if (!isRight) {
-                begun.complete(false);
+            if (!connected) {
+                reachedExpectedServer.complete(false);
                 close(socket);
             }
         }
@@ -162,8 +168,8 @@ final class BinlogConnection {
         }
     }
 
-    private void protect(BinaryLogClient client) throws WrongSetUpException {
-        if (protocol.isEmpty()) {
+    private void configureTls(BinaryLogClient client) throws WrongSetUpException {
+        if (tlsProtocol.isEmpty()) {
             return;
         }
         String mode = Objects.toString(login.setting("sslMode"), "")
@@ -172,29 +178,30 @@ final class BinlogConnection {
         boolean isOldMariaDbForm = login.url().startsWith("jdbc:mariadb:")
                 && mode.isEmpty()
                 && !Boolean.parseBoolean(login.setting("trustServerCertificate"));
-        boolean checksName = mode.equals("verify-identity") || mode.equals("verify-full") || isOldMariaDbForm;
-        boolean checksIssuer = checksName
+        boolean verifiesHostname = mode.equals("verify-identity") || mode.equals("verify-full") || isOldMariaDbForm;
+        boolean verifiesIssuer = verifiesHostname
                 || mode.equals("verify-ca")
                 || Boolean.parseBoolean(login.setting("verifyServerCertificate"));
-        client.setSSLMode(checksName ? SSLMode.VERIFY_IDENTITY : checksIssuer ? SSLMode.VERIFY_CA : SSLMode.REQUIRED);
-        KeyStore trusted = checksIssuer ? trusted() : null;
+        client.setSSLMode(
+                verifiesHostname ? SSLMode.VERIFY_IDENTITY : verifiesIssuer ? SSLMode.VERIFY_CA : SSLMode.REQUIRED);
+        KeyStore trustStore = verifiesIssuer ? loadTrustStore() : null;
         client.setSslSocketFactory(
-                new DefaultSSLSocketFactory(protocol) { // by itself the library speaks only TLS 1.2
+                new DefaultSSLSocketFactory(tlsProtocol) { // by itself the library speaks only TLS 1.2
                     @Override
                     protected void initSSLContext(SSLContext context) throws GeneralSecurityException {
                         TrustManagerFactory trust =
                                 TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-                        trust.init(trusted);
+                        trust.init(trustStore);
                         context.init(
                                 null,
-                                checksIssuer ? trust.getTrustManagers() : new TrustManager[] {new AnyServer()},
+                                verifiesIssuer ? trust.getTrustManagers() : new TrustManager[] {new TrustAnyServer()},
                                 null);
                     }
                 });
     }
 
     /** What {@code sslMode=REQUIRED} means for the driver too: the connection is encrypted, and the certificate is not checked. */
-    private static final class AnyServer implements X509TrustManager {
+    private static final class TrustAnyServer implements X509TrustManager {
         @Override
         public void checkClientTrusted(X509Certificate[] chain, String kind) {}
 
@@ -208,39 +215,39 @@ final class BinlogConnection {
     }
 
     /** The certificates that the URL names; null for those of the JVM. */
-    private @Nullable KeyStore trusted() throws WrongSetUpException {
+    private @Nullable KeyStore loadTrustStore() throws WrongSetUpException {
         String pem = login.setting("serverSslCert");
         String store = login.setting("trustCertificateKeyStoreUrl", "trustStore");
         if (pem == null && store == null) {
             return null;
         }
-        try (InputStream in = open(String.valueOf(pem == null ? store : pem))) {
-            KeyStore trusted = KeyStore.getInstance(KeyStore.getDefaultType());
+        try (InputStream in = openResource(String.valueOf(pem == null ? store : pem))) {
+            KeyStore trustStore = KeyStore.getInstance(KeyStore.getDefaultType());
             if (pem == null) {
                 String password = login.setting("trustCertificateKeyStorePassword", "trustStorePassword");
-                trusted.load(in, password == null ? null : password.toCharArray());
-                return trusted;
+                trustStore.load(in, password == null ? null : password.toCharArray());
+                return trustStore;
             }
-            trusted.load(null, null);
+            trustStore.load(null, null);
             for (Certificate certificate :
                     CertificateFactory.getInstance("X.509").generateCertificates(in)) {
-                trusted.setCertificateEntry("number" + trusted.size(), certificate);
+                trustStore.setCertificateEntry("number" + trustStore.size(), certificate);
             }
-            return trusted;
+            return trustStore;
         } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
             throw new WrongSetUpException("The follower cannot read the certificates that the URL names: " + e
                     + ". Expected the path of a file, or classpath:NAME.");
         }
     }
 
-    private static InputStream open(String place) throws IOException {
-        if (!place.startsWith("classpath:")) {
-            return Files.newInputStream(Path.of(place.replaceFirst("^file:", "")));
+    private static InputStream openResource(String location) throws IOException {
+        if (!location.startsWith("classpath:")) {
+            return Files.newInputStream(Path.of(location.replaceFirst("^file:", "")));
         }
         InputStream resource =
-                BinlogConnection.class.getResourceAsStream("/" + place.replaceFirst("^classpath:/?", ""));
+                BinlogConnection.class.getResourceAsStream("/" + location.replaceFirst("^classpath:/?", ""));
         if (resource == null) {
-            throw new IOException("no resource " + place);
+            throw new IOException("no resource " + location);
         }
         return resource;
     }

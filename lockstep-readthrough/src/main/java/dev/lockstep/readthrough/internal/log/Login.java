@@ -15,47 +15,54 @@ import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where and as whom a follower connects. The log needs a connection of its own kind, which no pool hands out.
+ * The URL and credentials for reading a database's change log. That needs a replication connection, which no pool provides.
  *
- * @param user null if the URL names it
+ * @param user null if the URL has it
  * @param password null if the URL has it, or none is needed
- * @param more other settings of the driver
  */
 public record Login(
-        String url, @Nullable String user, @Nullable String password, Properties more) {
+        String url, @Nullable String user, @Nullable String password, Properties driverProperties) {
 
     /**
-     * Takes what is not chosen from a DataSource, as far as that tells. Ask before each connection, since a password may have changed.
+     * Takes whatever is null from the DataSource, as far as that exposes it. Call it before each connection, since a password may have
+     * changed.
      *
-     * @param told what one of its connections says
+     * @param fallback the URL and user from a connection's metadata
      */
     public static Login of(
-            DataSource source, Login told, @Nullable String url, @Nullable String user, @Nullable String password) {
+            DataSource source, Login fallback, @Nullable String url, @Nullable String user, @Nullable String password) {
         Object pool = unwrapped(source);
-        Properties more = new Properties();
-        if (get(pool, "getDataSourceProperties", "getConnectionProperties") instanceof Properties ofPool) {
-            ofPool.forEach((name, value) -> more.setProperty(name.toString(), value.toString()));
+        Properties driverProperties = new Properties();
+        if (invokeFirstGetter(pool, "getDataSourceProperties", "getConnectionProperties")
+                instanceof Properties poolProperties) {
+            poolProperties.forEach((name, value) -> driverProperties.setProperty(name.toString(), value.toString()));
         }
-        String address = url != null ? url : text(get(pool, "getJdbcUrl", "getUrl", "getURL"), told.url);
-        Login login = new Login(String.valueOf(address), null, null, more);
+        String address =
+                url != null ? url : nonEmptyOr(invokeFirstGetter(pool, "getJdbcUrl", "getUrl", "getURL"), fallback.url);
+        Login login = new Login(String.valueOf(address), null, null, driverProperties);
         if (user != null) { // drivers prefer what the URL says
-            more.remove("password");
-            return new Login(without(without(login.url, "user"), "password"), user, password, more);
+            driverProperties.remove("password");
+            return new Login(
+                    withoutParameter(withoutParameter(login.url, "user"), "password"),
+                    user,
+                    password,
+                    driverProperties);
         }
         if (password != null) {
-            login = new Login(without(login.url, "password"), null, null, more);
+            login = new Login(withoutParameter(login.url, "password"), null, null, driverProperties);
         }
         return new Login(
                 login.url,
-                text(get(pool, "getUsername", "getUser"), told.user),
-                password != null ? password : text(get(pool, "getPassword"), null),
-                more);
+                nonEmptyOr(invokeFirstGetter(pool, "getUsername", "getUser"), fallback.user),
+                password != null ? password : nonEmptyOr(invokeFirstGetter(pool, "getPassword"), null),
+                driverProperties);
     }
 
     private static Object unwrapped(DataSource source) {
         Object pool = source;
-        for (int depth = 0; depth < 5 && get(pool, "getJdbcUrl", "getUrl", "getURL") == null; depth++) {
-            Object inner = get(pool, "getTargetDataSource", "getResolvedDefaultDataSource", "getDataSource");
+        for (int depth = 0; depth < 5 && invokeFirstGetter(pool, "getJdbcUrl", "getUrl", "getURL") == null; depth++) {
+            Object inner =
+                    invokeFirstGetter(pool, "getTargetDataSource", "getResolvedDefaultDataSource", "getDataSource");
             if (!(inner instanceof DataSource)) {
                 break;
             }
@@ -65,7 +72,7 @@ public record Login(
     }
 
     /** JDBC has no way to ask for these, but pools and drivers have such getters. */
-    private static @Nullable Object get(Object bean, String... getters) {
+    private static @Nullable Object invokeFirstGetter(Object bean, String... getters) {
         for (String getter : getters) {
             try {
                 Object value = bean.getClass().getMethod(getter).invoke(bean);
@@ -73,43 +80,43 @@ public record Login(
                     return value;
                 }
             } catch (ReflectiveOperationException | RuntimeException e) {
-                // It has another getter, or does not tell.
+                // Try the next getter.
             }
         }
         return null;
     }
 
-    private static @Nullable String text(@Nullable Object value, @Nullable String otherwise) {
+    private static @Nullable String nonEmptyOr(@Nullable Object value, @Nullable String otherwise) {
         return value instanceof String text && !text.isEmpty() ? text : otherwise;
     }
 
-    private static String without(String url, String parameter) {
+    private static String withoutParameter(String url, String parameter) {
         return url.replaceAll("(?<=[?&])" + parameter + "=[^&]*&?", "").replaceFirst("[?&]$", "");
     }
 
     Login withoutDatabase() {
-        return new Login(url.replaceFirst("^([^/]*//[^/?]*)/[^?]*", "$1/"), user, password, more);
+        return new Login(url.replaceFirst("^([^/]*//[^/?]*)/[^?]*", "$1/"), user, password, driverProperties);
     }
 
     /** @param settings take the place of those in the URL */
     Connection connect(Map<String, String> settings) throws SQLException {
-        Properties all = new Properties();
-        all.putAll(more);
-        all.putAll(settings);
+        Properties properties = new Properties();
+        properties.putAll(driverProperties);
+        properties.putAll(settings);
         if (user != null) {
-            all.setProperty("user", user);
+            properties.setProperty("user", user);
         }
         if (password != null) {
-            all.setProperty("password", password);
+            properties.setProperty("password", password);
         }
-        String address = without(url, "password"); // a driver logs a URL that it cannot read
+        String address = withoutParameter(url, "password"); // a driver logs a URL that it cannot read
         if (Pattern.compile("[?&]password=").matcher(url).find()) {
-            all.setProperty("password", String.valueOf(setting("password")));
+            properties.setProperty("password", String.valueOf(setting("password")));
         }
         for (String setting : settings.keySet()) {
-            address = without(address, setting);
+            address = withoutParameter(address, setting);
         }
-        return driverOf(address).connect(address, all);
+        return driverOf(address).connect(address, properties);
     }
 
     private static Driver driverOf(String address) throws SQLException {
@@ -129,8 +136,8 @@ public record Login(
             if (inUrl.find()) {
                 return url.startsWith("jdbc:mariadb:") ? inUrl.group(1) : URLDecoder.decode(inUrl.group(1), UTF_8);
             }
-            if (more.getProperty(name) != null) {
-                return more.getProperty(name);
+            if (driverProperties.getProperty(name) != null) {
+                return driverProperties.getProperty(name);
             }
         }
         return null;

@@ -16,11 +16,12 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What MySQL or MariaDB says of the followed tables, and of those whose foreign keys change them.
+ * The MySQL or MariaDB tables that caches depend on, resolved from their {@code table(column)} rules. Includes the tables whose foreign
+ * keys cascade into them.
  *
- * @param uses by table
+ * @param rules which caches have valid rules
  */
-record MysqlTables(Map<Table, List<Use>> uses, Log.Rules rules) {
+record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.ResolvedRules rules) {
 
     record Table(String schema, String name) {
         String quoted() {
@@ -38,121 +39,126 @@ record MysqlTables(Map<Table, List<Use>> uses, Log.Rules rules) {
     }
 
     /** What a change of a table means for a cache. */
-    sealed interface Use {
+    sealed interface Dependency {
         String cache();
     }
 
     /** Any change empties the cache. */
-    record Whole(String cache) implements Use {}
+    record WholeTable(String cache) implements Dependency {}
 
     /**
      * A column has the key.
      *
-     * @param columns how many the table has
+     * @param columnCount how many the table has
      * @param unsignedBits 0 unless it is an unsigned integer, which the log does not tell
      */
-    record Keyed(String cache, int column, int columns, int unsignedBits) implements Use {}
+    record KeyColumn(String cache, int columnIndex, int columnCount, int unsignedBits) implements Dependency {}
 
     /**
      * A foreign key changes rows of a followed table, which the log leaves out.
      *
-     * @param updated the columns whose update does so
+     * @param cascadingColumns the columns whose update does so
      */
-    record Parent(String cache, boolean onDelete, List<Integer> updated) implements Use {}
+    record CascadeParent(String cache, boolean onDelete, List<Integer> cascadingColumns) implements Dependency {}
 
-    private static final String TABLES = """
+    /** Columns: 0 schema, 1 table, 2 engine. */
+    private static final String TABLES_QUERY = """
             select table_schema, table_name, coalesce(engine, 'a view') from information_schema.tables
             where lower(table_name) = lower(?)""";
 
-    private static final String COLUMNS = """
+    /** Columns: 0 name, 1 position, 2 data type, 3 full type, 4 collation, 5 extra, 6 table. */
+    private static final String COLUMNS_QUERY = """
             select column_name, ordinal_position, data_type, column_type, collation_name, extra, table_name
             from information_schema.columns where table_schema = ? and table_name = ?""";
 
-    private static final Map<String, Integer> BITS =
+    private static final Map<String, Integer> BITS_BY_INTEGER_TYPE =
             Map.of("tinyint", 8, "smallint", 16, "mediumint", 24, "int", 32, "bigint", 64);
 
-    private static final String NAME = "`(?:[^`]|``)++`";
+    private static final String QUOTED_NAME = "`(?:[^`]|``)++`";
+    /** Groups: 1 referenced schema, 2 referenced table, 3 referenced columns, 4 the ON DELETE and ON UPDATE clauses. */
     private static final Pattern FOREIGN_KEY = Pattern.compile(
             "(?m)^\\s*CONSTRAINT %1$s FOREIGN KEY \\((?:%1$s|, ?)++\\) REFERENCES (?:(%1$s)\\.)?(%1$s) \\(((?:%1$s|, ?)++)\\)(.*)"
-                    .formatted(NAME));
+                    .formatted(QUOTED_NAME));
 
     /**
-     * @param account the follower's, as GRANT wants it
+     * @param account the log reader's account, quoted for GRANT
      * @param isLogged whether the binlog has the changes of a schema
-     * @param problems receives those of all caches
+     * @param problems receives the problems of all caches
      */
     static MysqlTables read(
-            Connection sql,
+            Connection connection,
             String schema,
             String account,
             Predicate<String> isLogged,
-            Map<String, List<Rule>> caches,
-            Problems problems)
+            Map<String, List<Rule>> rulesByCache,
+            SetUpProblems problems)
             throws SQLException {
-        Map<Table, List<Use>> uses = new HashMap<>();
-        Log.Rules rules = new Log.Rules(new HashMap<>(), new HashMap<>());
-        for (Map.Entry<String, List<Rule>> cache : caches.entrySet()) {
-            OneCache one = new OneCache(sql, schema, account, isLogged, cache.getKey());
+        Map<Table, List<Dependency>> dependenciesByTable = new HashMap<>();
+        ChangeLog.ResolvedRules rules = new ChangeLog.ResolvedRules(new HashMap<>(), new HashMap<>());
+        for (Map.Entry<String, List<Rule>> cache : rulesByCache.entrySet()) {
+            RuleResolver resolver = new RuleResolver(connection, schema, account, isLogged, cache.getKey());
             for (Rule rule : cache.getValue()) {
-                one.read(rule);
+                resolver.resolve(rule);
             }
-            if (one.problems.isEmpty()) {
-                rules.followed().put(cache.getKey(), one.kinds);
-                one.uses.forEach((table, its) ->
-                        uses.computeIfAbsent(table, any -> new ArrayList<>()).addAll(its));
+            if (resolver.problems.isEmpty()) {
+                rules.keyKindsByCache().put(cache.getKey(), resolver.kinds);
+                resolver.dependenciesByTable.forEach((table, dependencies) -> dependenciesByTable
+                        .computeIfAbsent(table, any -> new ArrayList<>())
+                        .addAll(dependencies));
             } else {
-                rules.broken().put(cache.getKey(), one.problems.toString());
-                problems.addAll(one.problems);
+                rules.errorsByCache().put(cache.getKey(), resolver.problems.toString());
+                problems.addAll(resolver.problems);
             }
         }
-        return new MysqlTables(uses, rules);
+        return new MysqlTables(dependenciesByTable, rules);
     }
 
-    /** Reads the tables of one cache. */
-    private static final class OneCache {
-        final Problems problems = new Problems();
+    /** Resolves the rules of one cache. */
+    private static final class RuleResolver {
+        final SetUpProblems problems = new SetUpProblems();
         final Set<KeyKind> kinds = EnumSet.noneOf(KeyKind.class);
-        final Map<Table, Set<Use>> uses = new HashMap<>();
-        private final Connection sql;
+        final Map<Table, Set<Dependency>> dependenciesByTable = new HashMap<>();
+        private final Connection connection;
         private final String schema;
         private final String account;
         private final Predicate<String> isLogged;
         private final String cache;
 
-        OneCache(Connection sql, String schema, String account, Predicate<String> isLogged, String cache) {
-            this.sql = sql;
+        RuleResolver(Connection connection, String schema, String account, Predicate<String> isLogged, String cache) {
+            this.connection = connection;
             this.schema = schema;
             this.account = account;
             this.isLogged = isLogged;
             this.cache = cache;
         }
 
-        void read(Rule rule) throws SQLException {
-            Table table = find(rule, Objects.requireNonNullElse(rule.schema(), new Name(schema, true)), rule.table());
+        void resolve(Rule rule) throws SQLException {
+            Table table = findTable(
+                    rule, Objects.requireNonNullElse(rule.schema(), new SqlIdentifier(schema, true)), rule.table());
             if (table == null) {
                 return;
             }
-            Name column = rule.column();
-            Use use = column == null ? new Whole(cache) : keyed(rule, table, column);
-            if (use != null) {
-                add(rule, table, use);
+            SqlIdentifier column = rule.column();
+            Dependency dependency = column == null ? new WholeTable(cache) : resolveKeyColumn(rule, table, column);
+            if (dependency != null) {
+                add(rule, table, dependency);
             }
         }
 
-        private @Nullable Table find(Rule rule, Name place, Name name) throws SQLException {
-            List<Row> tables = Row.all(sql, TABLES, name.text());
-            Row named = Row.named(tables, 0, place, false);
-            Row found = named == null
+        private @Nullable Table findTable(Rule rule, SqlIdentifier schemaName, SqlIdentifier name) throws SQLException {
+            List<Row> tables = Row.queryAll(connection, TABLES_QUERY, name.text());
+            Row schemaRow = Row.findByName(tables, 0, schemaName, false);
+            Row tableRow = schemaRow == null
                     ? null
-                    : Row.named(
+                    : Row.findByName(
                             tables.stream()
-                                    .filter(row -> row.text(0).equals(named.text(0)))
+                                    .filter(row -> row.text(0).equals(schemaRow.text(0)))
                                     .toList(),
                             1,
                             name,
                             false);
-            if (found == null) {
-                Table missing = new Table(place.text(), name.text());
+            if (tableRow == null) {
+                Table missing = new Table(schemaName.text(), name.text());
                 problems.add(
                         rule,
                         "needs the table " + missing + ". There is no such table, or the user " + account
@@ -160,11 +166,11 @@ record MysqlTables(Map<Table, List<Use>> uses, Log.Rules rules) {
                         "grant select on " + missing.quoted() + " to " + account);
                 return null;
             }
-            Table table = new Table(found.text(0), found.text(1));
-            if (!found.text(2).equals("InnoDB")) {
+            Table table = new Table(tableRow.text(0), tableRow.text(1));
+            if (!tableRow.text(2).equals("InnoDB")) {
                 problems.add(
                         rule,
-                        "names " + table + ", which is " + found.text(2)
+                        "names " + table + ", which is " + tableRow.text(2)
                                 + ". Name the InnoDB tables that the values come from");
                 return null;
             }
@@ -175,14 +181,15 @@ record MysqlTables(Map<Table, List<Use>> uses, Log.Rules rules) {
         }
 
         private List<Row> columnsOf(Table table) throws SQLException {
-            return Row.all(sql, COLUMNS, table.schema(), table.name()).stream()
+            return Row.queryAll(connection, COLUMNS_QUERY, table.schema(), table.name()).stream()
                     .filter(column -> column.text(6).equals(table.name()))
                     .toList();
         }
 
-        private @Nullable Keyed keyed(Rule rule, Table table, Name wanted) throws SQLException {
+        private @Nullable KeyColumn resolveKeyColumn(Rule rule, Table table, SqlIdentifier columnName)
+                throws SQLException {
             List<Row> columns = columnsOf(table);
-            Row column = Row.named(columns, 0, wanted, false);
+            Row column = Row.findByName(columns, 0, columnName, false);
             if (column == null) {
                 problems.add(
                         rule,
@@ -190,7 +197,7 @@ record MysqlTables(Map<Table, List<Use>> uses, Log.Rules rules) {
                                 + columns.stream().map(row -> row.text(0)).toList());
                 return null;
             }
-            Integer bits = BITS.get(column.text(2));
+            Integer bits = BITS_BY_INTEGER_TYPE.get(column.text(2));
             boolean isText = column.text(2).matches("(var)?char|\\w*text")
                     && column.text(4).matches("(utf8|ascii).*_bin");
             if ((bits == null && !isText) || column.text(5).contains("VIRTUAL")) {
@@ -204,16 +211,16 @@ record MysqlTables(Map<Table, List<Use>> uses, Log.Rules rules) {
                 return null;
             }
             kinds.add(isText ? KeyKind.PADDED_TEXT : KeyKind.INTEGER);
-            return new Keyed(
+            return new KeyColumn(
                     cache,
                     Integer.parseInt(column.text(1)) - 1,
                     columns.size(),
                     bits != null && column.text(3).contains("unsigned") ? bits : 0);
         }
 
-        private void add(Rule rule, Table table, Use use) throws SQLException {
-            boolean isNew = !uses.containsKey(table);
-            uses.computeIfAbsent(table, any -> new HashSet<>()).add(use);
+        private void add(Rule rule, Table table, Dependency dependency) throws SQLException {
+            boolean isNew = !dependenciesByTable.containsKey(table);
+            dependenciesByTable.computeIfAbsent(table, any -> new HashSet<>()).add(dependency);
             if (isNew) {
                 addParents(rule, table);
             }
@@ -223,7 +230,7 @@ record MysqlTables(Map<Table, List<Use>> uses, Log.Rules rules) {
         private void addParents(Rule rule, Table child) throws SQLException {
             String definition;
             try {
-                definition = Row.ofPlain(sql, "show create table " + child.quoted())
+                definition = Row.executeUnprepared(connection, "show create table " + child.quoted())
                         .get(0)
                         .text(1);
             } catch (SQLException e) {
@@ -236,25 +243,35 @@ record MysqlTables(Map<Table, List<Use>> uses, Log.Rules rules) {
                         "grant select on " + child.quoted() + " to " + account);
                 return;
             }
-            for (Matcher key = FOREIGN_KEY.matcher(definition); key.find(); ) {
-                boolean onDelete = key.group(4).matches(".*ON DELETE (CASCADE|SET).*");
-                boolean onUpdate = key.group(4).matches(".*ON UPDATE (CASCADE|SET).*");
-                Name place = key.group(1) == null ? new Name(child.schema(), true) : Name.of(key.group(1));
-                Table parent = onDelete || onUpdate ? find(rule, place, Name.of(key.group(2))) : null;
+            for (Matcher foreignKey = FOREIGN_KEY.matcher(definition); foreignKey.find(); ) {
+                boolean onDelete = foreignKey.group(4).matches(".*ON DELETE (CASCADE|SET).*");
+                boolean onUpdate = foreignKey.group(4).matches(".*ON UPDATE (CASCADE|SET).*");
+                SqlIdentifier schemaName = foreignKey.group(1) == null
+                        ? new SqlIdentifier(child.schema(), true)
+                        : SqlIdentifier.parse(foreignKey.group(1));
+                Table parent = onDelete || onUpdate
+                        ? findTable(rule, schemaName, SqlIdentifier.parse(foreignKey.group(2)))
+                        : null;
                 if (parent != null) {
-                    add(rule, parent, new Parent(cache, onDelete, onUpdate ? places(parent, key.group(3)) : List.of()));
+                    add(
+                            rule,
+                            parent,
+                            new CascadeParent(
+                                    cache,
+                                    onDelete,
+                                    onUpdate ? columnIndexes(parent, foreignKey.group(3)) : List.of()));
                 }
             }
         }
 
-        private List<Integer> places(Table table, String names) throws SQLException {
-            List<String> wanted = Pattern.compile(NAME)
+        private List<Integer> columnIndexes(Table table, String names) throws SQLException {
+            List<String> columnNames = Pattern.compile(QUOTED_NAME)
                     .matcher(names)
                     .results()
-                    .map(name -> Name.of(name.group()).text())
+                    .map(name -> SqlIdentifier.parse(name.group()).text())
                     .toList();
             return columnsOf(table).stream()
-                    .filter(column -> wanted.stream().anyMatch(column.text(0)::equalsIgnoreCase))
+                    .filter(column -> columnNames.stream().anyMatch(column.text(0)::equalsIgnoreCase))
                     .map(column -> Integer.parseInt(column.text(1)) - 1)
                     .toList();
         }

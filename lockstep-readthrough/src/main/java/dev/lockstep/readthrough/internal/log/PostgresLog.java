@@ -18,35 +18,41 @@ import org.postgresql.PGConnection;
 import org.postgresql.replication.PGReplicationStream;
 import org.postgresql.replication.fluent.logical.ChainedLogicalStreamBuilder;
 
-/** The log of PostgreSQL 14 or later: pgoutput from a temporary slot, for the publication {@code lockstep}. */
-final class PostgresLog implements Log {
+/**
+ * Reads cache invalidations from PostgreSQL 14 or later by logical replication: pgoutput from a temporary slot, for the publication
+ * {@code lockstep}.
+ *
+ * <p>Its consumer, the <em>follower</em>, commits heartbeats as logical messages. Reading one back shows that all earlier changes have
+ * arrived.
+ */
+final class PostgresLog implements ChangeLog {
 
-    private static final String APPLICATION = "lockstep-follower";
+    private static final String APPLICATION_NAME = "lockstep-follower";
 
     /** Without named prepared statements, which would stay on a pooler's server connection. */
-    private static final Map<String, String> FOR_SQL =
-            Map.of("ApplicationName", APPLICATION, "loginTimeout", "10", "prepareThreshold", "0");
+    private static final Map<String, String> QUERY_PROPERTIES =
+            Map.of("ApplicationName", APPLICATION_NAME, "loginTimeout", "10", "prepareThreshold", "0");
 
-    private static final Map<String, String> FOR_LOG = Map.of(
-            "ApplicationName", APPLICATION,
+    private static final Map<String, String> REPLICATION_PROPERTIES = Map.of(
+            "ApplicationName", APPLICATION_NAME,
             "loginTimeout", "10",
             "replication", "database",
             "assumeMinServerVersion", "14",
             "preferQueryMode", "simple");
 
     /** How long a follower waits for other transactions to end. */
-    private static final long PATIENCE = TimeUnit.SECONDS.toNanos(30);
+    private static final long TRANSACTION_WAIT_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     /** A new slot may wait for several transactions in turn. */
-    private static final long SLOT_TIMEOUT_NANOS = 3 * PATIENCE;
+    private static final long SLOT_TIMEOUT_NANOS = 3 * TRANSACTION_WAIT_NANOS;
 
-    private static final long FIRST_PAUSE = TimeUnit.MICROSECONDS.toNanos(100);
-    private static final long LONGEST_PAUSE = TimeUnit.MILLISECONDS.toNanos(10);
+    private static final long INITIAL_BACKOFF_NANOS = TimeUnit.MICROSECONDS.toNanos(100);
+    private static final long MAX_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     /** A busy table would otherwise keep two queries running all the time. */
-    private static final long BETWEEN_BATCHES = TimeUnit.MILLISECONDS.toNanos(1);
+    private static final long MIN_BATCH_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
-    private static final Pattern COUNTS_AS_STANDBY = Pattern.compile("(?i)\\*|" + APPLICATION);
+    private static final Pattern COUNTS_AS_STANDBY = Pattern.compile("(?i)\\*|" + APPLICATION_NAME);
 
     private static final String SLOT_OVER_LIMIT =
             "select 1 from pg_replication_slots where slot_name = ?::name and pg_current_wal_lsn() - restart_lsn > ?::numeric";
@@ -57,79 +63,82 @@ final class PostgresLog implements Log {
             union all select format('the prepared transaction %L in the database %s', gid, database), age(transaction)
             from pg_prepared_xacts order by 2 desc limit 1""";
 
-    private final LogSource source;
-    private final Map<String, List<Rule>> rules;
-    private final String slot;
-    private final Inbox inbox = new Inbox();
-    private final Connections connections = new Connections();
-    private @Nullable PostgresQueries sql;
-    private String fingerprint = "";
-    private long takenAt;
+    private final ChangeLogFactory factory;
+    private final Map<String, List<Rule>> rulesByCache;
+    private final String slotName;
+    private final ChangeBuffer buffer = new ChangeBuffer();
+    private final LogResources resources = new LogResources();
+    private @Nullable PostgresQueries queries;
+    private String catalogFingerprint = "";
+    private long lastBatchNanos;
     private volatile boolean streaming;
 
-    PostgresLog(LogSource source, Map<String, List<Rule>> rules) {
-        this.source = source;
-        this.rules = rules;
-        this.slot = "lockstep_" + source.newToken();
+    PostgresLog(ChangeLogFactory factory, Map<String, List<Rule>> rulesByCache) {
+        this.factory = factory;
+        this.rulesByCache = rulesByCache;
+        this.slotName = "lockstep_" + factory.newToken();
     }
 
-    private PostgresQueries sql() {
-        return Objects.requireNonNull(sql);
+    private PostgresQueries queries() {
+        return Objects.requireNonNull(queries);
     }
 
     @Override
-    public Checked check(Consumer<String> warnings) throws SQLException {
-        Login login = source.logins().get();
-        Problems problems = new Problems();
+    public CheckResult check(Consumer<String> warnings) throws SQLException {
+        Login login = factory.logins().get();
+        SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
-        String user = sql().one("select quote_ident(current_user)").text(0);
+        String user = queries().queryOne("select quote_ident(current_user)").text(0);
         try {
-            sql().all(source.gateQuery());
+            queries().queryAll(factory.gateQuery());
         } catch (SQLException e) {
-            if (LogSource.isLockTimeout(e)) {
+            if (ChangeLogFactory.isLockTimeout(e)) {
                 throw e;
             }
-            String gate = source.gate().table();
+            String gate = factory.gateSql().table();
             problems.add(
-                    source.noGate(e),
+                    factory.gateAccessMessage(e),
                     "grant usage on schema " + gate.substring(0, gate.lastIndexOf('.')) + " to " + user,
                     "grant select on " + gate + " to " + user);
         }
         try {
-            connections.open(login, FOR_LOG);
+            resources.open(login, REPLICATION_PROPERTIES);
         } catch (SQLException e) {
-            if (sql().one("select not (rolreplication or rolsuper) from pg_roles where rolname = current_user")
-                    .is(0)) {
+            if (queries()
+                    .queryOne("select not (rolreplication or rolsuper) from pg_roles where rolname = current_user")
+                    .isTrue(0)) {
                 problems.add("The user " + user + " may not read the log", "alter role " + user + " replication");
             } else if (!"53300".equals(e.getSQLState())) { // too many connections, as when many pods start at once
                 problems.add(e.getMessage()
                         + ". Expected an address that takes connections for replication, without a pooler: "
-                        + LogSource.URL_SETTING);
+                        + ChangeLogFactory.URL_SETTING_HINT);
             }
         }
-        Rules found =
-                PostgresTables.read(sql(), source.schemas(), rules, problems).rules();
+        ResolvedRules resolved = PostgresTables.read(queries(), factory.schemas(), rulesByCache, problems)
+                .rules();
         problems.requireNone();
-        return new Checked(
-                found, LogSource.seenGate(sql().one(source.gateQuery())).server());
+        return new CheckResult(
+                resolved,
+                ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()))
+                        .server());
     }
 
-    private void connect(Login login, Problems problems) throws SQLException {
-        sql = new PostgresQueries(connections.open(login, FOR_SQL));
-        if (sql().connection().getMetaData().getDatabaseMajorVersion() < 14) {
+    private void connect(Login login, SetUpProblems problems) throws SQLException {
+        queries = new PostgresQueries(resources.open(login, QUERY_PROPERTIES));
+        if (queries().connection().getMetaData().getDatabaseMajorVersion() < 14) {
             throw new WrongSetUpException(
-                    "This is PostgreSQL " + sql().connection().getMetaData().getDatabaseProductVersion()
+                    "This is PostgreSQL " + queries().connection().getMetaData().getDatabaseProductVersion()
                             + ". Expected 14 or later, whose log can carry a follower's marks.");
         }
-        Row settings = sql().one(
-                        "select current_setting('wal_level'), '0' in (current_setting('max_replication_slots'),"
-                                + " current_setting('max_wal_senders'))");
+        Row settings = queries()
+                .queryOne("select current_setting('wal_level'), '0' in (current_setting('max_replication_slots'),"
+                        + " current_setting('max_wal_senders'))");
         if (!settings.text(0).equals("logical")) {
             problems.add(
                     "wal_level is " + settings.text(0) + "; expected logical, which takes a restart of PostgreSQL",
                     "alter system set wal_level = logical");
         }
-        if (settings.is(1)) {
+        if (settings.isTrue(1)) {
             problems.add(
                     "max_replication_slots or max_wal_senders is 0; expected room for two followers, which takes a restart",
                     "alter system set max_replication_slots = 10",
@@ -138,9 +147,10 @@ final class PostgresLog implements Log {
         checkStandbys(problems);
     }
 
-    private void checkStandbys(Problems problems) throws SQLException {
-        String names =
-                sql().one("select current_setting('synchronous_standby_names')").text(0);
+    private void checkStandbys(SetUpProblems problems) throws SQLException {
+        String names = queries()
+                .queryOne("select current_setting('synchronous_standby_names')")
+                .text(0);
         if (COUNTS_AS_STANDBY.matcher(names).find()) {
             problems.add(
                     "synchronous_standby_names is '" + names + "', so a follower would count as a standby. List your"
@@ -149,40 +159,41 @@ final class PostgresLog implements Log {
     }
 
     @Override
-    public Rules open() throws SQLException, InterruptedException {
-        Login login = source.logins().get();
-        Problems problems = new Problems();
+    public ResolvedRules open() throws SQLException, InterruptedException {
+        Login login = factory.logins().get();
+        SetUpProblems problems = new SetUpProblems();
         connect(login, problems);
         problems.requireNone();
-        LogSource.seenGate(sql().one(source.gateQuery())); // no slot on a former primary
-        PostgresTables tables = PostgresTables.read(sql(), source.schemas(), rules, new Problems());
-        fingerprint = tables.fingerprint();
-        if (tables.rules().followed().isEmpty()) {
+        ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery())); // no slot on a former primary
+        PostgresTables tables = PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems());
+        catalogFingerprint = tables.fingerprint();
+        if (tables.rules().keyKindsByCache().isEmpty()) {
             return tables.rules();
         }
-        Connection replication = connections.open(login, FOR_LOG);
+        Connection replication = resources.open(login, REPLICATION_PROPERTIES);
         // A new slot retains WAL while it waits for open transactions. The reader creates it, so this thread can check.
-        Connections.startReader(() -> read(replication, new PgOutput(tables.uses(), inbox)));
+        LogResources.startReader(() -> readLoop(replication, new PgOutputDecoder(tables.dependenciesByOid(), buffer)));
         await(() -> streaming, SLOT_TIMEOUT_NANOS);
         // A commit from before the slot may still be invisible.
-        String own = sql().one("select pg_current_xact_id()::text").text(0);
-        await(() -> sql().one("select pg_snapshot_xmin(pg_current_snapshot()) > ?::xid8", own)
-                .is(0));
-        takenAt = source.clock().getAsLong();
+        String ownXid = queries().queryOne("select pg_current_xact_id()::text").text(0);
+        await(() -> queries()
+                .queryOne("select pg_snapshot_xmin(pg_current_snapshot()) > ?::xid8", ownXid)
+                .isTrue(0));
+        lastBatchNanos = factory.nanoClock().getAsLong();
         return tables.rules();
     }
 
     /** A pooler that ignores the startup parameter {@code replication} hands out a shared session, which must get no settings. */
     private static void requireWalSender(Connection replication) throws SQLException {
         try {
-            Row.ofPlain(replication, "IDENTIFY_SYSTEM");
+            Row.executeUnprepared(replication, "IDENTIFY_SYSTEM");
         } catch (SQLException e) {
             if (!"42601".equals(e.getSQLState())) { // syntax error
                 throw e;
             }
             throw new SQLException(
                     "The follower's connection takes no replication commands. Expected an address without a pooler: "
-                            + LogSource.URL_SETTING,
+                            + ChangeLogFactory.URL_SETTING_HINT,
                     e);
         }
     }
@@ -195,28 +206,29 @@ final class PostgresLog implements Log {
                 "idle_session_timeout = '10s'",
                 "lock_timeout = '30s'",
                 "statement_timeout = 0")) {
-            Row.ofPlain(replication, "set " + setting);
+            Row.executeUnprepared(replication, "set " + setting);
         }
         PGConnection postgres = replication.unwrap(PGConnection.class);
         AtomicBoolean isWaiting = new AtomicBoolean(true);
-        connections.add(() -> {
+        resources.add(() -> {
             if (isWaiting.get()) {
                 postgres.cancelQuery();
             }
         });
         replication.setNetworkTimeout(Runnable::run, (int) TimeUnit.NANOSECONDS.toMillis(SLOT_TIMEOUT_NANOS));
         try {
-            Row.ofPlain(
-                    replication, "CREATE_REPLICATION_SLOT " + slot + " TEMPORARY LOGICAL pgoutput NOEXPORT_SNAPSHOT");
+            Row.executeUnprepared(
+                    replication,
+                    "CREATE_REPLICATION_SLOT " + slotName + " TEMPORARY LOGICAL pgoutput NOEXPORT_SNAPSHOT");
         } catch (SQLException e) {
-            throw LogSource.isLockTimeout(e) ? waitedInVain() : e;
+            throw ChangeLogFactory.isLockTimeout(e) ? transactionTimeoutError() : e;
         } finally {
             isWaiting.set(false);
         }
         ChainedLogicalStreamBuilder builder = postgres.getReplicationAPI()
                 .replicationStream()
                 .logical()
-                .withSlotName(slot)
+                .withSlotName(slotName)
                 .withSlotOption("proto_version", 1)
                 .withSlotOption("publication_names", PostgresTables.PUBLICATION)
                 .withSlotOption("messages", true)
@@ -228,36 +240,38 @@ final class PostgresLog implements Log {
             // An older driver.
         }
         PGReplicationStream stream = builder.start();
-        replication.setNetworkTimeout(Runnable::run, 0); // the follower notices silence by its marks
+        replication.setNetworkTimeout(Runnable::run, 0); // missing heartbeats reveal a dead connection
         return stream;
     }
 
-    private void read(Connection replication, PgOutput output) {
+    private void readLoop(Connection replication, PgOutputDecoder decoder) {
         try {
             PGReplicationStream stream = openStream(replication);
             streaming = true;
             for (ByteBuffer message = stream.read(); message != null; message = stream.read()) {
-                // Confirming frees the log. A mark follows a check of the standbys, so this releases no commit that
-                // waits for one.
-                if (output.read(message)) {
+                // Confirming an LSN frees WAL. Confirm only at heartbeats: each follows a check that the follower is
+                // no synchronous standby, so this releases no commit that waits for one.
+                if (decoder.decode(message)) {
                     stream.setFlushedLSN(stream.getLastReceiveLSN());
                     stream.forceUpdateStatus();
                 }
             }
-            inbox.fail(new SQLException("The server has ended the log"));
+            buffer.fail(new SQLException("The server has ended the log"));
         } catch (SQLException | RuntimeException | Error e) {
-            inbox.fail(e);
+            buffer.fail(e);
         }
     }
 
     /** Throws if following harms the server: the follower counts as a standby, or its slot retains too much WAL. */
     private void checkServer() throws SQLException {
-        Problems problems = new Problems();
+        SetUpProblems problems = new SetUpProblems();
         checkStandbys(problems);
         problems.requireNone();
-        long maxBytes = source.maxSlotWalBytes().getAsLong();
-        if (!sql().all(SLOT_OVER_LIMIT, slot, Long.toString(maxBytes)).isEmpty()) {
-            List<Row> oldest = sql().all(OLDEST_WRITER);
+        long maxBytes = factory.maxSlotWalBytes().getAsLong();
+        if (!queries()
+                .queryAll(SLOT_OVER_LIMIT, slotName, Long.toString(maxBytes))
+                .isEmpty()) {
+            List<Row> oldest = queries().queryAll(OLDEST_WRITER);
             throw new SQLException(
                     "The follower has given up its replication slot, which retained more than the limit of "
                             + (maxBytes >> 20)
@@ -270,70 +284,77 @@ final class PostgresLog implements Log {
     }
 
     @Override
-    public SeenGate beat(long token) throws SQLException {
+    public GateReply writeHeartbeat(long token) throws SQLException {
         checkServer();
-        if (!PostgresTables.read(sql(), source.schemas(), rules, new Problems())
+        if (!PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems())
                 .fingerprint()
-                .equals(fingerprint)) {
-            throw new Gap(Cause.DDL, "a followed table or the publication was altered");
+                .equals(catalogFingerprint)) {
+            throw new LogGapException(ClearCause.DDL, "a followed table or the publication was altered");
         }
-        SeenGate gate = LogSource.seenGate(sql().one(source.gateQuery()));
-        sql().all(
+        GateReply gate = ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()));
+        queries()
+                .queryAll(
                         "select pg_logical_emit_message(true, ?::text, ?::text)",
-                        PgOutput.PREFIX_OF_MARKS,
+                        PgOutputDecoder.HEARTBEAT_PREFIX,
                         Long.toString(token));
         return gate;
     }
 
-    /** The log has a commit before others can see it. A key that is deleted then would get the old value again. */
+    /** A commit appears in the log before it is visible. Waits for that, or a deleted key could be refilled with the old value. */
     @Override
-    public Inbox.Batch take(long nanos) throws SQLException, InterruptedException {
-        LockSupport.parkNanos(takenAt + BETWEEN_BATCHES - source.clock().getAsLong());
-        Inbox.Batch batch = inbox.take(nanos);
+    public ChangeBuffer.Batch take(long timeoutNanos) throws SQLException, InterruptedException {
+        LockSupport.parkNanos(
+                lastBatchNanos + MIN_BATCH_INTERVAL_NANOS - factory.nanoClock().getAsLong());
+        ChangeBuffer.Batch batch = buffer.take(timeoutNanos);
         if (batch.hasChanges()) {
-            takenAt = source.clock().getAsLong();
-            await(() -> areVisible(batch.transactions()));
+            lastBatchNanos = factory.nanoClock().getAsLong();
+            await(() -> areVisible(batch.transactionIds()));
         }
         return batch;
     }
 
     private boolean areVisible(Set<Integer> transactions) throws SQLException {
         String[] snapshot =
-                sql().one("select pg_current_snapshot()::text").text(0).split("[:,]", 0);
-        int end = (int) Long.parseLong(snapshot[1]); // the log has only the lower 32 bits
-        return transactions.stream().allMatch(id -> id - end < 0)
-                && Arrays.stream(snapshot).skip(2).noneMatch(open -> transactions.contains((int) Long.parseLong(open)));
+                queries().queryOne("select pg_current_snapshot()::text").text(0).split("[:,]", 0);
+        int xmax = (int) Long.parseLong(snapshot[1]); // the log has only the lower 32 bits
+        return transactions.stream().allMatch(id -> id - xmax < 0)
+                && Arrays.stream(snapshot)
+                        .skip(2)
+                        .noneMatch(activeXid -> transactions.contains((int) Long.parseLong(activeXid)));
     }
 
     private interface Condition {
-        boolean holds() throws SQLException;
+        boolean isMet() throws SQLException;
     }
 
     private void await(Condition condition) throws SQLException, InterruptedException {
-        await(condition, PATIENCE);
+        await(condition, TRANSACTION_WAIT_NANOS);
     }
 
     private void await(Condition condition, long timeoutNanos) throws SQLException, InterruptedException {
-        long since = source.clock().getAsLong();
-        long checkedAt = since;
-        for (long pause = FIRST_PAUSE; !condition.holds(); pause = Math.min(2 * pause, LONGEST_PAUSE)) {
-            inbox.throwFailure();
-            long now = source.clock().getAsLong();
-            if (now - since > timeoutNanos) {
-                throw waitedInVain();
+        long startNanos = factory.nanoClock().getAsLong();
+        long checkedAtNanos = startNanos;
+        for (long backoffNanos = INITIAL_BACKOFF_NANOS;
+                !condition.isMet();
+                backoffNanos = Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS)) {
+            buffer.throwIfFailed();
+            long nowNanos = factory.nanoClock().getAsLong();
+            if (nowNanos - startNanos > timeoutNanos) {
+                throw transactionTimeoutError();
             }
-            if (now - checkedAt > 10 * LONGEST_PAUSE) { // the commit may be waiting for this very follower
-                checkedAt = now;
+            if (nowNanos - checkedAtNanos
+                    > 10 * MAX_BACKOFF_NANOS) { // the commit may be waiting for this very follower
+                checkedAtNanos = nowNanos;
                 checkServer();
             }
-            LockSupport.parkNanos(pause);
+            LockSupport.parkNanos(backoffNanos);
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
         }
     }
 
-    private static SQLException waitedInVain() {
+    private static SQLException transactionTimeoutError() {
         return new SQLException(
                 "The follower has waited 30 s for a transaction that has written, and is still open or waits for a"
                         + " standby. Look for it in pg_stat_activity and pg_prepared_xacts");
@@ -341,6 +362,6 @@ final class PostgresLog implements Log {
 
     @Override
     public void close() {
-        connections.close();
+        resources.close();
     }
 }

@@ -12,23 +12,31 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What PostgreSQL's catalog says of the followed tables.
+ * The PostgreSQL tables that caches depend on, resolved from their {@code table(column)} rules and checked for logical replication.
  *
- * @param uses by the ID of each table and partition
- * @param fingerprint changes with any DDL on them, and with the publication. PostgreSQL logs neither
+ * @param dependenciesByOid by the OID of each table and partition
+ * @param rules which caches have valid rules
+ * @param fingerprint changes with any DDL on the tables or the publication, neither of which appears in the replication stream
  */
-record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fingerprint) {
+record PostgresTables(
+        Map<Integer, List<Dependency>> dependenciesByOid, ChangeLog.ResolvedRules rules, String fingerprint) {
 
     static final String PUBLICATION = "lockstep";
 
-    /** @param column null if any change empties the cache */
-    record Use(String cache, String table, @Nullable String column) {}
+    /**
+     * A cache's dependency on a table.
+     *
+     * @param column holds the cache key; null if any change clears the cache
+     */
+    record Dependency(String cache, String table, @Nullable String column) {}
 
-    private static final String TABLES = """
+    /** Columns: 0 schema, 1 table, 2 OID. */
+    private static final String TABLES_QUERY = """
             select n.nspname, c.relname, c.oid from pg_class c join pg_namespace n on n.oid = c.relnamespace
             where lower(c.relname::text collate "default") = lower(?) and c.relkind in ('r', 'p', 'v', 'm', 'f')""";
 
-    private static final String COLUMNS = """
+    /** Columns: 0 name, 1 declared type, 2 base type, 3 whether it is not generated and collates deterministically. */
+    private static final String COLUMNS_QUERY = """
             select a.attname, format_type(a.atttypid, null), coalesce(nullif(t.typbasetype, 0), t.oid)::regtype::text,
               a.attgenerated = '' and coalesce((select collisdeterministic from pg_collation where oid = a.attcollation), true)
             from pg_attribute a join pg_type t on t.oid = a.atttypid
@@ -36,9 +44,22 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
 
     /**
      * A row for a table, and one for each of its partitions and children. It reads the publication from the catalog itself, since the view
-     * {@code pg_publication_tables} waits for every table that a migration has locked.
+     * {@code pg_publication_tables} waits for every table that a migration has locked. Columns:
+     *
+     * <ul>
+     *   <li>0: OID
+     *   <li>1: qualified name
+     *   <li>2: kind and persistence; {@code rp} is an ordinary logged table, {@code pp} a partitioned one
+     *   <li>3: which rows are published: {@code all}, {@code filtered}, or null for none
+     *   <li>4: whether it has a replica identity
+     *   <li>5: whether that includes the key column
+     *   <li>6: whether any publication has a column list for it
+     *   <li>7: its DDL fingerprint
+     *   <li>8: whether it has generated columns
+     *   <li>9: whether its replica identity has an unpublished generated column (PostgreSQL 18 and later)
+     * </ul>
      */
-    private static final String TREE = """
+    private static final String TABLE_TREE_QUERY = """
             with recursive tree(oid, depth) as (
               select ?::oid, 0 union all select inhrelid, depth + 1 from pg_inherits, tree where inhparent = tree.oid)
             select c.oid, format('%I.%I', n.nspname, c.relname), c.relkind::text || c.relpersistence::text,
@@ -68,14 +89,15 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
             "a.relnamespace in (select pnnspid from pg_publication_namespace where pnpubid = p.oid)";
 
     /** The name and the columns of an index that can be a table's replica identity, with one more column. No row if there is none. */
-    private static final String INDEX = """
+    private static final String IDENTITY_INDEX_QUERY = """
             select format('lockstep_%s_%s', attrelid, left(md5(string_agg(attname, ',' order by attnum)), 6)), string_agg(quote_ident(attname), ', ' order by attnum)
             from pg_attribute a where attrelid = ?::oid and (attname = ? or exists (select from pg_index
               where indrelid = attrelid and (indisprimary or indisreplident) and attnum = any (indkey::int2[])))
             group by attrelid having bool_and(attnotnull and attgenerated = '')
               and exists (select from pg_index where indrelid = attrelid and indisprimary and indimmediate)""";
 
-    private static final String STATE_OF_PUBLICATION = """
+    /** Columns: 0 whether all kinds of change are published, per partition; 1 the publication's fingerprint. */
+    private static final String PUBLICATION_QUERY = """
             select pubinsert and pubupdate and pubdelete and pubtruncate and not pubviaroot,
               concat_ws(' ', oid, xmin,
                 (select string_agg(oid::text, ',' order by oid) from pg_publication_rel where prpubid = p.oid), %s)
@@ -84,7 +106,7 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
     private static final String PUBLISHED_SCHEMAS =
             "(select string_agg(oid::text, ',' order by oid) from pg_publication_namespace where pnpubid = p.oid)";
 
-    private static final Map<String, KeyKind> KINDS = Map.of(
+    private static final Map<String, KeyKind> KEY_KIND_BY_TYPE = Map.of(
             "smallint", KeyKind.INTEGER,
             "integer", KeyKind.INTEGER,
             "bigint", KeyKind.INTEGER,
@@ -94,47 +116,50 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
 
     /** @param problems receives those of all caches */
     static PostgresTables read(
-            PostgresQueries sql, List<String> schemas, Map<String, List<Rule>> caches, Problems problems)
+            PostgresQueries queries, List<String> schemas, Map<String, List<Rule>> rulesByCache, SetUpProblems problems)
             throws SQLException {
-        List<Row> publication = sql.all(STATE_OF_PUBLICATION.formatted(hasSchemas(sql) ? PUBLISHED_SCHEMAS : "0"));
+        List<Row> publication = queries.queryAll(
+                PUBLICATION_QUERY.formatted(supportsSchemaPublications(queries) ? PUBLISHED_SCHEMAS : "0"));
         StringBuilder fingerprint = new StringBuilder(publication.toString());
-        Map<Integer, List<Use>> uses = new HashMap<>();
-        Log.Rules rules = new Log.Rules(new HashMap<>(), new HashMap<>());
-        for (Map.Entry<String, List<Rule>> cache : new TreeMap<>(caches).entrySet()) {
-            OneCache one = new OneCache(sql, schemas, cache.getKey(), fingerprint);
-            one.checkPublication(publication);
+        Map<Integer, List<Dependency>> dependenciesByOid = new HashMap<>();
+        ChangeLog.ResolvedRules rules = new ChangeLog.ResolvedRules(new HashMap<>(), new HashMap<>());
+        for (Map.Entry<String, List<Rule>> cache : new TreeMap<>(rulesByCache).entrySet()) {
+            RuleResolver resolver = new RuleResolver(queries, schemas, cache.getKey(), fingerprint);
+            resolver.checkPublication(publication);
             for (Rule rule : cache.getValue()) {
-                one.read(rule);
+                resolver.resolve(rule);
             }
-            if (one.problems.isEmpty()) {
-                rules.followed().put(cache.getKey(), one.kinds);
-                one.uses.forEach((table, its) ->
-                        uses.computeIfAbsent(table, any -> new ArrayList<>()).addAll(its));
+            if (resolver.problems.isEmpty()) {
+                rules.keyKindsByCache().put(cache.getKey(), resolver.kinds);
+                resolver.dependenciesByOid.forEach((table, dependencies) -> dependenciesByOid
+                        .computeIfAbsent(table, any -> new ArrayList<>())
+                        .addAll(dependencies));
             } else {
-                rules.broken().put(cache.getKey(), one.problems.toString());
-                problems.addAll(one.problems);
+                rules.errorsByCache().put(cache.getKey(), resolver.problems.toString());
+                problems.addAll(resolver.problems);
             }
         }
-        return new PostgresTables(uses, rules, fingerprint.toString() + new TreeMap<>(rules.broken()));
+        return new PostgresTables(
+                dependenciesByOid, rules, fingerprint.toString() + new TreeMap<>(rules.errorsByCache()));
     }
 
-    private static boolean hasSchemas(PostgresQueries sql) throws SQLException {
-        return sql.connection().getMetaData().getDatabaseMajorVersion() >= 15;
+    private static boolean supportsSchemaPublications(PostgresQueries queries) throws SQLException {
+        return queries.connection().getMetaData().getDatabaseMajorVersion() >= 15;
     }
 
-    /** Reads the tables of one cache. */
-    private static final class OneCache {
-        final Problems problems = new Problems();
+    /** Resolves the rules of one cache. */
+    private static final class RuleResolver {
+        final SetUpProblems problems = new SetUpProblems();
         final Set<KeyKind> kinds = EnumSet.noneOf(KeyKind.class);
-        final Map<Integer, List<Use>> uses = new HashMap<>();
-        private final PostgresQueries sql;
+        final Map<Integer, List<Dependency>> dependenciesByOid = new HashMap<>();
+        private final PostgresQueries queries;
         private final List<String> schemas;
         private final String cache;
         private final StringBuilder fingerprint;
-        private boolean showsPartitions = true;
+        private boolean publicationOptionsValid = true;
 
-        OneCache(PostgresQueries sql, List<String> schemas, String cache, StringBuilder fingerprint) {
-            this.sql = sql;
+        RuleResolver(PostgresQueries queries, List<String> schemas, String cache, StringBuilder fingerprint) {
+            this.queries = queries;
             this.schemas = schemas;
             this.cache = cache;
             this.fingerprint = fingerprint;
@@ -143,8 +168,8 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
         void checkPublication(List<Row> publication) {
             if (publication.isEmpty()) {
                 problems.add("The database has no publication lockstep", "create publication lockstep");
-            } else if (!publication.get(0).is(0)) {
-                showsPartitions = false;
+            } else if (!publication.get(0).isTrue(0)) {
+                publicationOptionsValid = false;
                 problems.add(
                         "The publication lockstep leaves out some kinds of change, or hides partitions",
                         "alter publication lockstep set (publish = 'insert, update, delete, truncate',"
@@ -152,58 +177,60 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
             }
         }
 
-        void read(Rule rule) throws SQLException {
-            String id = tableOf(rule);
-            if (id == null) {
+        void resolve(Rule rule) throws SQLException {
+            String tableOid = findTableOid(rule);
+            if (tableOid == null) {
                 problems.add(rule, "names no table" + (rule.schema() == null ? " in the schemas " + schemas : ""));
                 return;
             }
-            Name wanted = rule.column();
-            String column = wanted == null ? null : columnOf(rule, id, wanted);
-            if (wanted != null && column == null) {
+            SqlIdentifier columnName = rule.column();
+            String column = columnName == null ? null : resolveKeyColumn(rule, tableOid, columnName);
+            if (columnName != null && column == null) {
                 return;
             }
-            List<Row> tree = sql.all(
-                    TREE.replace("$IN_SCHEMA", hasSchemas(sql) ? IN_SCHEMA : "false"),
-                    id,
+            List<Row> tree = queries.queryAll(
+                    TABLE_TREE_QUERY.replace("$IN_SCHEMA", supportsSchemaPublications(queries) ? IN_SCHEMA : "false"),
+                    tableOid,
                     Objects.toString(column, ""));
             List<String> unpublished = new ArrayList<>();
             for (Row table : tree) {
                 fingerprint.append(table.text(7)).append(';');
-                uses.computeIfAbsent((int) Long.parseLong(table.text(0)), any -> new ArrayList<>())
-                        .add(new Use(cache, table.text(1), column));
+                dependenciesByOid
+                        .computeIfAbsent((int) Long.parseLong(table.text(0)), any -> new ArrayList<>())
+                        .add(new Dependency(cache, table.text(1), column));
                 if (!table.text(2).equals("pp")
                         && checkTable(rule, table, column)
                         && table.text(3).isEmpty()) {
                     unpublished.add("only " + table.text(1));
                 }
             }
-            if (!unpublished.isEmpty() && showsPartitions) {
+            if (!unpublished.isEmpty() && publicationOptionsValid) {
                 // Later partitions are published with their parent. Without its primary key, their updates would then
                 // fail.
                 Row root = tree.get(0);
-                boolean isWhole = root.text(2).equals("pp")
-                        && !sql.all(
+                boolean publishRoot = root.text(2).equals("pp")
+                        && !queries.queryAll(
                                         "select 1 from pg_index where indrelid = ?::oid and indisprimary and indimmediate",
-                                        id)
+                                        tableOid)
                                 .isEmpty();
-                for (String table : isWhole ? List.of(root.text(1)) : unpublished) {
-                    problems.publish(rule, table);
+                for (String table : publishRoot ? List.of(root.text(1)) : unpublished) {
+                    problems.addUnpublishedTable(rule, table);
                 }
             }
         }
 
-        private @Nullable String tableOf(Rule rule) throws SQLException {
-            List<Row> tables = sql.all(TABLES, rule.table().text());
-            Name schema = rule.schema();
-            Row named = schema == null ? null : Row.named(tables, 0, schema, true);
-            List<String> places = schema == null ? schemas : named == null ? List.of() : List.of(named.text(0));
+        private @Nullable String findTableOid(Rule rule) throws SQLException {
+            List<Row> tables = queries.queryAll(TABLES_QUERY, rule.table().text());
+            SqlIdentifier schema = rule.schema();
+            Row schemaRow = schema == null ? null : Row.findByName(tables, 0, schema, true);
+            List<String> searchPath =
+                    schema == null ? schemas : schemaRow == null ? List.of() : List.of(schemaRow.text(0));
             // What the application's own SQL would find comes before a name in another case.
-            for (Name name : List.of(rule.table().asPostgresqlReadsIt(), rule.table())) {
-                for (String place : places) {
-                    Row table = Row.named(
+            for (SqlIdentifier name : List.of(rule.table().foldedForPostgresql(), rule.table())) {
+                for (String schemaName : searchPath) {
+                    Row table = Row.findByName(
                             tables.stream()
-                                    .filter(row -> row.text(0).equals(place))
+                                    .filter(row -> row.text(0).equals(schemaName))
                                     .toList(),
                             1,
                             name,
@@ -216,9 +243,10 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
             return null;
         }
 
-        private @Nullable String columnOf(Rule rule, String table, Name wanted) throws SQLException {
-            List<Row> columns = sql.all(COLUMNS, table);
-            Row column = Row.named(columns, 0, wanted, true);
+        private @Nullable String resolveKeyColumn(Rule rule, String table, SqlIdentifier columnName)
+                throws SQLException {
+            List<Row> columns = queries.queryAll(COLUMNS_QUERY, table);
+            Row column = Row.findByName(columns, 0, columnName, true);
             if (column == null) {
                 problems.add(
                         rule,
@@ -226,8 +254,8 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
                                 + columns.stream().map(row -> row.text(0)).toList());
                 return null;
             }
-            KeyKind kind = KINDS.get(column.text(2));
-            if (kind == null || !column.is(3)) {
+            KeyKind kind = KEY_KIND_BY_TYPE.get(column.text(2));
+            if (kind == null || !column.isTrue(3)) {
                 problems.add(
                         rule,
                         "names a column that cannot be a key, since it "
@@ -254,34 +282,38 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
             if (!table.text(3).isEmpty() && !table.text(3).equals("all")) {
                 problems.add(rule, "needs all rows of " + name + ". Remove its filter from the publication lockstep");
             }
-            if (table.is(column == null ? 4 : 5) && !table.is(9)) {
+            // The replica identity is sufficient (4, 5), and has no unpublished generated column (9).
+            if (table.isTrue(column == null ? 4 : 5) && !table.isTrue(9)) {
                 return true;
             }
-            String needs =
+            String requirement =
                     "needs a replica identity of " + name + (column == null ? "" : " that has the column " + column);
-            if (table.is(9)) {
-                needs +=
+            if (table.isTrue(9)) {
+                requirement +=
                         ", without a generated column. PostgreSQL refuses updates of a published table with the present one";
             }
-            if (table.is(6)) { // with a full identity, its updates would fail
-                problems.add(rule, needs + ". A publication has only some of its columns, so choose an index for that");
+            if (table.isTrue(6)) { // a column list: with a full identity, updates would fail
+                problems.add(
+                        rule,
+                        requirement + ". A publication has only some of its columns, so choose an index for that");
                 return false;
             }
-            if (table.is(8)) { // from PostgreSQL 18 on, generated columns do that too
-                return adviseIndex(rule, table, column, needs);
+            if (table.isTrue(8)) { // generated columns: likewise from PostgreSQL 18 on
+                return adviseIndex(rule, table, column, requirement);
             }
-            problems.add(rule, needs, "alter table " + name + " replica identity full");
+            problems.add(rule, requirement, "alter table " + name + " replica identity full");
             problems.add(
                     "From PostgreSQL 18 on, a table with a full identity refuses updates once it gets a generated column. A unique index as its identity avoids that");
             return true;
         }
 
-        private boolean adviseIndex(Rule rule, Row table, @Nullable String column, String needs) throws SQLException {
-            List<Row> index = sql.all(INDEX, table.text(0), Objects.toString(column, ""));
+        private boolean adviseIndex(Rule rule, Row table, @Nullable String column, String requirement)
+                throws SQLException {
+            List<Row> index = queries.queryAll(IDENTITY_INDEX_QUERY, table.text(0), Objects.toString(column, ""));
             if (index.isEmpty()) {
                 problems.add(
                         rule,
-                        needs
+                        requirement
                                 + ". The table has generated columns, so its identity must be a unique index whose columns are all NOT NULL and not generated"
                                 + (column == null ? "" : ". Or write " + rule.table() + "(*)"));
                 return false;
@@ -289,7 +321,7 @@ record PostgresTables(Map<Integer, List<Use>> uses, Log.Rules rules, String fing
             String name = index.get(0).text(0);
             problems.add(
                     rule,
-                    needs,
+                    requirement,
                     "create unique index concurrently " + name + " on " + table.text(1) + " ("
                             + index.get(0).text(1) + ")",
                     "alter table " + table.text(1) + " replica identity using index " + name);

@@ -12,11 +12,11 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** One row of a query's result, as text. */
+/** One row of a query's result, as text. Column indexes start at 0. */
 record Row(List<@Nullable String> columns) {
 
     /** Runs statements, and returns the first result set. Users' text goes only into the parameters. */
-    static List<Row> all(Connection connection, String sql, String... parameters) throws SQLException {
+    static List<Row> queryAll(Connection connection, String sql, String... parameters) throws SQLException {
         try (PreparedStatement statement = connection.prepareStatement(sql)) {
             for (int i = 0; i < parameters.length; i++) {
                 statement.setString(i + 1, parameters[i]);
@@ -30,8 +30,8 @@ record Row(List<@Nullable String> columns) {
     }
 
     /** The first row of a query that has one. */
-    static Row one(Connection connection, String sql, String... parameters) throws SQLException {
-        return first(all(connection, sql, parameters), sql);
+    static Row queryOne(Connection connection, String sql, String... parameters) throws SQLException {
+        return first(queryAll(connection, sql, parameters), sql);
     }
 
     static Row first(List<Row> rows, String sql) throws SQLException {
@@ -42,7 +42,7 @@ record Row(List<@Nullable String> columns) {
     }
 
     /** For a statement that cannot be prepared, or that has a quoted name in which a driver might look for parameters. */
-    static List<Row> ofPlain(Connection connection, String sql) throws SQLException {
+    static List<Row> executeUnprepared(Connection connection, String sql) throws SQLException {
         try (Statement statement = connection.createStatement()) {
             statement.setEscapeProcessing(false);
             return statement.execute(sql) ? read(statement.getResultSet()) : List.of();
@@ -66,15 +66,16 @@ record Row(List<@Nullable String> columns) {
         return Objects.toString(columns.get(index), "");
     }
 
-    boolean is(int index) {
+    boolean isTrue(int index) {
         return Set.of("t", "true", "1", "on").contains(text(index).toLowerCase(Locale.ROOT));
     }
 
     /** The row whose text in this column is the name that the user means; null if there is none. */
-    static @Nullable Row named(List<Row> rows, int index, Name name, boolean likePostgresql) {
-        String found = name.among(rows.stream().map(row -> row.text(index)).toList(), likePostgresql);
+    static @Nullable Row findByName(List<Row> rows, int index, SqlIdentifier name, boolean likePostgresql) {
+        String resolvedName =
+                name.resolveAmong(rows.stream().map(row -> row.text(index)).toList(), likePostgresql);
         return rows.stream()
-                .filter(row -> row.text(index).equals(found))
+                .filter(row -> row.text(index).equals(resolvedName))
                 .findFirst()
                 .orElse(null);
     }

@@ -7,13 +7,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Says which rows of a table belong to which keys of a cache.
+ * Maps the changed rows of a table to the cache keys to invalidate. Written as {@code table(column)} or {@code table(*)}.
  *
  * @param schema null for the application's default
- * @param column has the key; null if any change of the table empties the cache
+ * @param column holds the cache key; null if any change of the table clears the cache
  */
 public record Rule(
-        @Nullable Name schema, Name table, @Nullable Name column) {
+        @Nullable SqlIdentifier schema,
+        SqlIdentifier table,
+        @Nullable SqlIdentifier column) {
 
     private static final String NAME = "\"(?:[^\"]|\"\")++\"|`(?:[^`]|``)++`|[^\\s\"`.,()*;]++";
     private static final Pattern RULE = Pattern.compile(
@@ -27,21 +29,22 @@ public record Rule(
     public static List<Rule> parse(String text) {
         List<Rule> rules = new ArrayList<>();
         Matcher rule = RULE.matcher(text);
-        int at = 0;
+        int position = 0;
         do {
-            if (!rule.region(at, text.length()).lookingAt()) {
-                throw new IllegalArgumentException("The rule to follow cannot be read at '" + text.substring(at)
+            if (!rule.region(position, text.length()).lookingAt()) {
+                throw new IllegalArgumentException("The rule to follow cannot be read at '" + text.substring(position)
                         + "'. Expected table(column) or table(*), and commas between several. For a key of several"
                         + " columns, write table(*)");
             }
-            rules.add(new Rule(name(rule.group(1)), Name.of(rule.group(2)), name(rule.group(3))));
-            at = rule.end();
-        } while (at < text.length());
+            rules.add(new Rule(
+                    parseOptional(rule.group(1)), SqlIdentifier.parse(rule.group(2)), parseOptional(rule.group(3))));
+            position = rule.end();
+        } while (position < text.length());
         return List.copyOf(rules);
     }
 
-    private static @Nullable Name name(@Nullable String written) {
-        return written == null ? null : Name.of(written);
+    private static @Nullable SqlIdentifier parseOptional(@Nullable String written) {
+        return written == null ? null : SqlIdentifier.parse(written);
     }
 
     @Override

@@ -2,7 +2,7 @@ package dev.lockstep.readthrough.internal.log;
 
 import java.sql.SQLException;
 
-/** The database's log cannot be followed. The message says why, and ends with the SQL that mends it. */
+/** Thrown when the database's configuration prevents reading its change log. The message says why, and ends with any SQL that fixes it. */
 public final class WrongSetUpException extends SQLException {
 
     WrongSetUpException(String message) {

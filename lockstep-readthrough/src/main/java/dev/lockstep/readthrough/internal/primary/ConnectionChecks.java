@@ -2,7 +2,7 @@ package dev.lockstep.readthrough.internal.primary;
 
 import dev.lockstep.readthrough.Agreement;
 import dev.lockstep.readthrough.DatabaseException;
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.jdbc.IsolationChecks;
 import dev.lockstep.readthrough.internal.jdbc.Sql;
 import java.sql.Connection;
@@ -13,138 +13,144 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a value that a connection of the application has read may be cached. It must be committed, and no older
- * than the check of the locks. In doubt the answer is no.
+ * Decides whether a value read on an application connection may be cached. It must be committed, and no older than the cache lookup's check
+ * for concurrent writers. If that is uncertain, it is not cached.
+ *
+ * <p>With never-older caches, the primary is the server on which this process reads the gate (the row in {@code lockstep_gate}). Without
+ * them there is no gate, and any writable server counts as primary.
  */
 public final class ConnectionChecks {
 
     /**
-     * What a connection said when it was last asked.
+     * The result of the last check of which server a connection reads from.
      *
-     * @param changes those of the primary until then
+     * @param primaryChangeCount how often the primary had changed by then; -1 forces a new check
      */
-    public record Asked(DatabasePrimary by, long changes, Origin origin) {
+    public record LastCheck(PrimaryVerifier verifier, long primaryChangeCount, ReadOrigin origin) {
 
         public boolean wasPrimary() {
-            return origin.isNewest();
+            return origin.hasAllCommits();
         }
 
-        public boolean holds(DatabasePrimary primary) {
-            return primary == by && primary.known.isCurrent() && primary.known.changes() == changes;
+        public boolean isCurrent(PrimaryVerifier currentVerifier) {
+            return currentVerifier == verifier
+                    && currentVerifier.tracker.isCurrent()
+                    && currentVerifier.tracker.changeCount() == primaryChangeCount;
         }
 
-        public Asked outdated() {
-            return new Asked(by, -1, origin);
+        public LastCheck outdated() {
+            return new LastCheck(verifier, -1, origin);
         }
     }
 
-    private final Supplier<@Nullable DatabasePrimary> ofGate;
-    private final LongSupplier clock;
-    private volatile @Nullable DatabasePrimary withoutGate;
-    private volatile @Nullable Database database;
-    private volatile boolean unknown;
+    private final Supplier<@Nullable PrimaryVerifier> gateVerifier;
+    private final LongSupplier nanoClock;
+    private volatile @Nullable PrimaryVerifier gatelessVerifier;
+    private volatile @Nullable Dialect dialect;
+    private volatile boolean unsupportedDatabase;
 
     /** Physical connections whose isolation was checked. */
-    private final Map<Connection, Boolean> checked = Sql.byConnection();
+    private final Map<Connection, Boolean> isolationChecked = Sql.newWeakConnectionMap();
 
-    /** By physical connections. */
-    public final Map<Connection, Asked> asked = Sql.byConnection();
+    /** Keyed by physical connection. */
+    public final Map<Connection, LastCheck> lastChecks = Sql.newWeakConnectionMap();
 
-    /** @param ofGate gives null while no cache of this database is never older */
-    public ConnectionChecks(Supplier<@Nullable DatabasePrimary> ofGate, LongSupplier clock) {
-        this.ofGate = ofGate;
-        this.clock = clock;
+    /** @param gateVerifier supplies null while this database has no never-older cache */
+    public ConnectionChecks(Supplier<@Nullable PrimaryVerifier> gateVerifier, LongSupplier nanoClock) {
+        this.gateVerifier = gateVerifier;
+        this.nanoClock = nanoClock;
     }
 
     public boolean hasGate() {
-        return ofGate.get() != null;
+        return gateVerifier.get() != null;
     }
 
     /** Waits a moment if this process has to find out again which server is the primary. Call it before taking a connection. */
     public void awaitPrimary() {
-        DatabasePrimary gated = ofGate.get();
+        PrimaryVerifier gated = gateVerifier.get();
         if (gated != null) {
-            gated.known.await();
+            gated.tracker.awaitCurrent();
         }
     }
 
-    /** What checks a connection that a cache has taken for its loader; null if the database cannot be asked. */
-    public @Nullable DatabasePrimary ofLoads(Connection load, Agreement agreement) throws SQLException {
+    /** Returns the verifier for a loader's connection; null if the database is not supported. */
+    public @Nullable PrimaryVerifier verifierForLoad(Connection connection, Agreement agreement) throws SQLException {
         if (agreement == Agreement.NEVER_OLDER) {
-            checkIsolationOnce(load);
-            return primary(load);
+            checkIsolationOnce(connection);
+            return verifierFor(connection);
         }
         try {
-            return unknown ? null : withoutGate(load);
+            return unsupportedDatabase ? null : getOrCreateGatelessVerifier(connection);
         } catch (DatabaseException e) {
-            unknown = true; // a cache that is soon equal works beside any database, also one that cannot be asked
+            unsupportedDatabase = true; // soon-equal caches work with any database
             return null;
         }
     }
 
-    private void checkIsolationOnce(Connection load) throws SQLException {
-        Connection physical = Sql.physical(load);
-        if (!checked.containsKey(physical)) {
-            IsolationChecks.mustBeNewest(load);
-            checked.put(physical, true);
+    private void checkIsolationOnce(Connection connection) throws SQLException {
+        Connection physical = Sql.physicalConnection(connection);
+        if (!isolationChecked.containsKey(physical)) {
+            IsolationChecks.requireLatestCommitted(connection);
+            isolationChecked.put(physical, true);
         }
     }
 
     /** Grows whenever this process learns of another primary. A load during which it grows may have been answered by a replica. */
-    public long changesOfPrimary() {
-        DatabasePrimary known = known();
-        return known == null ? 0 : known.known.changes();
+    public long primaryChangeCount() {
+        PrimaryVerifier verifier = currentVerifier();
+        return verifier == null ? 0 : verifier.tracker.changeCount();
     }
 
     /** Whether there is no sign that any connection reads from a replica. */
-    public boolean areAllPublic() {
-        DatabasePrimary known = known();
-        return known == null || known.answersAll();
+    public boolean allReadsReachPrimary() {
+        PrimaryVerifier verifier = currentVerifier();
+        return verifier == null || verifier.allReadsReachPrimary();
     }
 
-    /** Null if no connection has been asked yet. */
-    public @Nullable DatabasePrimary known() {
-        DatabasePrimary gated = ofGate.get();
-        return gated == null ? withoutGate : gated;
+    /** Null if no connection has been checked yet. */
+    public @Nullable PrimaryVerifier currentVerifier() {
+        PrimaryVerifier gated = gateVerifier.get();
+        return gated == null ? gatelessVerifier : gated;
     }
 
     /**
-     * Whether this connection has read only what others would read, too. Ask after the load, since a transaction may write at any time.
+     * Whether this connection has read only the latest committed data. Call it after the load, since a transaction may write at any time.
      *
-     * @param older whether it was in use before the check of the locks
-     * @param forbidsDirtyReads whether the server has just said so, which saves the driver's query
+     * @param predatesLookup whether the connection was in use before the cache lookup
+     * @param forbidsDirtyReads whether the server has just reported so, which saves the driver's query
      */
-    public boolean showsCommitted(Connection connection, boolean older, boolean forbidsDirtyReads) throws SQLException {
-        if (!older || connection.getAutoCommit()) {
+    public boolean readsLatestCommitted(Connection connection, boolean predatesLookup, boolean forbidsDirtyReads)
+            throws SQLException {
+        if (!predatesLookup || connection.getAutoCommit()) {
             return forbidsDirtyReads || connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED;
         }
-        String question = database(connection).showsOthersTheSame(connection.getMetaData());
-        return question != null && Sql.is(connection, question);
+        String condition = dialectOf(connection).readsLatestCommittedExpression(connection.getMetaData());
+        return condition != null && Sql.queryBoolean(connection, condition);
     }
 
-    private Database database(Connection connection) throws SQLException {
-        Database known = database;
-        if (known == null) {
-            known = Database.of(connection);
-            database = known;
+    private Dialect dialectOf(Connection connection) throws SQLException {
+        Dialect detected = dialect;
+        if (detected == null) {
+            detected = Dialect.of(connection);
+            dialect = detected;
         }
-        return known;
+        return detected;
     }
 
-    public DatabasePrimary primary(Connection connection) throws SQLException {
-        DatabasePrimary gated = ofGate.get();
-        return gated == null ? withoutGate(connection) : gated;
+    public PrimaryVerifier verifierFor(Connection connection) throws SQLException {
+        PrimaryVerifier gated = gateVerifier.get();
+        return gated == null ? getOrCreateGatelessVerifier(connection) : gated;
     }
 
-    private DatabasePrimary withoutGate(Connection connection) throws SQLException {
-        Database kind = database(connection);
+    private PrimaryVerifier getOrCreateGatelessVerifier(Connection connection) throws SQLException {
+        Dialect detectedDialect = dialectOf(connection);
         synchronized (this) {
-            DatabasePrimary known = withoutGate;
-            if (known == null) {
-                known = new DatabasePrimary(new WritablePrimary(kind, clock));
-                withoutGate = known;
+            PrimaryVerifier verifier = gatelessVerifier;
+            if (verifier == null) {
+                verifier = new PrimaryVerifier(new WritablePrimaryTracker(detectedDialect, nanoClock));
+                gatelessVerifier = verifier;
             }
-            return known;
+            return verifier;
         }
     }
 }

@@ -7,15 +7,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One caller's search for a connection to the primary. It ends each connection that leads elsewhere, so that the pool opens another.
- * Belongs to one thread at a time.
+ * One caller's search for a connection to the database's primary. It aborts each connection that leads elsewhere, so that the pool opens
+ * another. Not thread-safe.
  */
 public final class PrimarySearch {
 
     public enum Goal {
-        /** Leaves only former primaries, since the caller may want a replica. */
+        /** Discards only connections to former primaries, since the caller may want a replica. */
         NO_FORMER_PRIMARY,
-        /** Leaves every replica, unless the caller has turned out to want it. */
+        /** Also discards connections to replicas, unless an earlier search showed that the application intends to use them. */
         NO_UNWANTED_REPLICA,
         NO_REPLICA
     }
@@ -24,96 +24,103 @@ public final class PrimarySearch {
     public static final class Failures {
 
         /** A switchover is over by then. Until then every load searches. */
-        private static final long EAGER = TimeUnit.SECONDS.toNanos(10);
+        private static final long NO_BACKOFF_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-        private static final long LONGEST_PAUSE = TimeUnit.SECONDS.toNanos(30);
+        private static final long MAX_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-        /** @param wanted whether a primary was there, so that the application must have chosen this server */
-        private record Failure(long changes, long first, long last, boolean wanted) {}
+        /** @param intended whether a primary was available, so that the application must have chosen this server deliberately */
+        private record Failure(long primaryChangeCount, long firstAtNanos, long lastAtNanos, boolean intended) {}
 
-        private final KnownPrimary primary;
-        private final Map<String, Failure> failures = new ConcurrentHashMap<>();
+        private final PrimaryTracker tracker;
+        private final Map<String, Failure> failureByServer = new ConcurrentHashMap<>();
 
-        Failures(KnownPrimary primary) {
-            this.primary = primary;
+        Failures(PrimaryTracker tracker) {
+            this.tracker = tracker;
         }
 
-        private void add(String server, long changes, boolean wanted) {
-            long now = primary.clock.getAsLong();
-            failures.merge(
+        private void add(String server, long primaryChangeCount, boolean intended) {
+            long nowNanos = tracker.nanoClock.getAsLong();
+            failureByServer.merge(
                     server,
-                    new Failure(changes, now, now, wanted),
-                    (old, next) -> old.changes == changes ? new Failure(changes, old.first, now, wanted) : next);
+                    new Failure(primaryChangeCount, nowNanos, nowNanos, intended),
+                    (old, next) -> old.primaryChangeCount == primaryChangeCount
+                            ? new Failure(primaryChangeCount, old.firstAtNanos, nowNanos, intended)
+                            : next);
         }
 
-        public boolean isWanted(String server) {
-            Failure failure = failures.get(server);
-            return failure != null && failure.wanted && failure.changes == primary.changes();
+        public boolean isIntendedReplica(String server) {
+            Failure failure = failureByServer.get(server);
+            return failure != null && failure.intended && failure.primaryChangeCount == tracker.changeCount();
         }
 
-        private boolean isDue(String server) {
-            Failure failure = failures.get(server);
+        private boolean isRetryDue(String server) {
+            Failure failure = failureByServer.get(server);
             return failure == null
-                    || failure.changes != primary.changes()
-                    || primary.clock.getAsLong() - failure.last
-                            >= Math.min((failure.last - failure.first - EAGER) / 4, LONGEST_PAUSE);
+                    || failure.primaryChangeCount != tracker.changeCount()
+                    || tracker.nanoClock.getAsLong() - failure.lastAtNanos
+                            >= Math.min(
+                                    (failure.lastAtNanos - failure.firstAtNanos - NO_BACKOFF_PERIOD_NANOS) / 4,
+                                    MAX_BACKOFF_NANOS);
         }
     }
 
-    /** Behind a pooler no connection looks new. So a search also ends after this time, unless it has hardly tried. */
-    private static final long PATIENCE = TimeUnit.SECONDS.toNanos(2);
+    /** Behind a pooler no connection looks new. So a search also ends after this time, once it has made the minimum of attempts. */
+    private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    private static final int FEWEST_TRIES = 16;
+    private static final int MIN_ATTEMPTS = 16;
 
     private final Failures failures;
     private final Goal goal;
-    private NewConnections ended;
+    private DiscardBudget discardBudget;
 
-    /** Those of the primary, when the count of {@link #ended} began. */
-    private long changes;
+    /** How often the primary had changed when {@link #discardBudget} was created. */
+    private long primaryChangeCount;
 
-    private long began;
-    private int tries;
+    private long startNanos;
+    private int attempts;
     private boolean failed;
 
     public PrimarySearch(Failures failures, Goal goal) {
         this.failures = failures;
         this.goal = goal;
-        ended = new NewConnections(failures.primary.database);
-        changes = failures.primary.changes();
+        discardBudget = new DiscardBudget(failures.tracker.dialect);
+        primaryChangeCount = failures.tracker.changeCount();
     }
 
-    /** Ends the connection if another one may do better, and returns whether it did. */
-    public boolean discards(Connection connection, Origin origin) {
+    /** Aborts the connection if another one may reach the primary, and returns whether it did. */
+    public boolean discardIfWrongServer(Connection connection, ReadOrigin origin) {
         boolean isWrong = switch (origin.kind()) {
-            case PRIMARY, SUCCESSOR, SPLIT -> false;
-            case FORMER -> true;
+            case PRIMARY, SUCCESSOR, SPLIT_BY_PROXY -> false;
+            case FORMER_PRIMARY -> true;
             case OTHER -> goal != Goal.NO_FORMER_PRIMARY;
         };
         if (!isWrong
                 || failed
-                || (goal != Goal.NO_REPLICA && failures.isWanted(origin.server()))
-                || !failures.isDue(origin.server())) {
+                || (goal != Goal.NO_REPLICA && failures.isIntendedReplica(origin.server()))
+                || !failures.isRetryDue(origin.server())) {
             return false;
         }
-        if (ended.allLeadTo(origin.server(), connection)) {
-            boolean wanted = failures.primary.isThere();
-            if (changes == failures.primary.changes()) {
+        if (discardBudget.countAndCheckExhausted(origin.server(), connection)) {
+            boolean intended = failures.tracker.isPrimaryAvailable();
+            if (primaryChangeCount == failures.tracker.changeCount()) {
                 failed = true;
-                failures.add(origin.server(), changes, wanted);
+                failures.add(origin.server(), primaryChangeCount, intended);
                 return false;
             }
             // The address may have moved after those connections were opened.
-            ended = new NewConnections(failures.primary.database);
-            changes = failures.primary.changes();
+            discardBudget = new DiscardBudget(failures.tracker.dialect);
+            primaryChangeCount = failures.tracker.changeCount();
         }
-        long now = failures.primary.clock.getAsLong();
-        if (tries++ == 0) {
-            began = now;
-        } else if (tries > FEWEST_TRIES && now - began > PATIENCE) {
+        long nowNanos = failures.tracker.nanoClock.getAsLong();
+        if (attempts++ == 0) {
+            startNanos = nowNanos;
+        } else if (attempts > MIN_ATTEMPTS && nowNanos - startNanos > TIMEOUT_NANOS) {
             // A large pool may still have old connections, so this does not show that a former primary is wanted.
             failed = true;
-            failures.add(origin.server(), changes, origin.kind() == Origin.Kind.OTHER && failures.primary.isThere());
+            failures.add(
+                    origin.server(),
+                    primaryChangeCount,
+                    origin.kind() == ReadOrigin.Kind.OTHER && failures.tracker.isPrimaryAvailable());
             return false;
         }
         Sql.discard(connection);

@@ -1,6 +1,6 @@
 package dev.lockstep.readthrough.internal.protocol;
 
-import dev.lockstep.readthrough.internal.protocol.GateState.Statement;
+import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
 import dev.lockstep.topology.SlotRange;
 import java.time.Duration;
 import java.util.Collection;
@@ -8,71 +8,73 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides what the gate should say: a pure function of the gate and the shards, as one process knows them.
+ * Pure functions that compute the next state of the gate from the Redis shards that this process observes.
  *
- * <p>Whatever it decides, no reader gets an old value, since each change comes with a new number. But each change also empties
- * the cache for the slots in question. So a history is named
+ * <p>The <em>gate</em> is a database row. For each slot range it holds the replication ID of the Redis primary that readers may trust, and
+ * a random <em>epoch ID</em> that cached entries must carry. An empty replication ID means that the range is <em>closed</em>: readers
+ * bypass Redis.
+ *
+ * <p>Every change assigns a new epoch ID, so no decision can expose a stale value. But each change also empties the cache for its slots. So
+ * a different replication ID is recorded
  *
  * <ul>
- *   <li>at once if it continues the one that the gate names: its primary was promoted;
- *   <li>at once if the gate has said the same for a while: slots have moved to another shard, or all nodes have restarted;
- *   <li>else after {@link #PATIENCE}: another process has just named another one, or closed the gate, and may know better than
- *       one that is still connected to a deposed primary.
+ *   <li>at once if its parent is the recorded one: a replica was promoted;
+ *   <li>at once if the range has been unchanged for a while: slots have moved to another shard, or all nodes have restarted;
+ *   <li>otherwise after {@link #SETTLE_NANOS}: another process has just changed or closed the range, and this one may still be connected to
+ *       a deposed primary.
  * </ul>
  *
- * <p>Any process that notices a difference writes the decision to the database, by compare and set.
+ * <p>Any process that notices a difference writes the result to the database by compare-and-set.
  */
 public final class GateDecision {
 
-    /** Longer than a process trusts a state, so that writers that wait for a closed gate find it closed. */
-    public static final long PATIENCE = Duration.ofSeconds(2).toNanos();
+    /** Longer than a process trusts its snapshot of the gate, so that slots stay closed while writers wait for snapshots to expire. */
+    public static final long SETTLE_NANOS = Duration.ofSeconds(2).toNanos();
 
-    /** More would not fit into the text of a gate: MySQL has room for 65,535 characters. */
-    static final int MOST_STATEMENTS = 1000;
+    /** More would not fit into the row: MySQL's limit is 65,535 characters. */
+    static final int MAX_SLOT_RANGES = 1000;
 
     private GateDecision() {}
 
     /**
-     * What a process sees of a shard.
+     * A slot range and its primary, as this process sees them.
      *
-     * @param history of its primary
-     * @param parent which history that one continues; null if none
+     * @param parentReplicationId the primary's replication ID before its promotion; null if none
      */
-    public record SeenShard(
-            SlotRange slots, String history, @Nullable String parent) {}
+    public record ObservedShard(
+            SlotRange slots, String replicationId, @Nullable String parentReplicationId) {}
 
     /**
-     * The gate as it should be; the same if nothing is to be changed.
+     * Returns the desired state, which equals the current one if no change is needed.
      *
-     * @param number a new one. Slots may share it: it only matters that none of them ever had it
+     * @param newEpochId never used before. Several ranges may share it
      */
-    public static GateState of(KnownGate belief, Collection<SeenShard> sights, long now, String number) {
-        GateState gate = belief.gate();
-        for (SeenShard sight : sights) {
-            gate = gate.changed(
-                    sight.slots(),
-                    old -> old.names(sight.history()) || !isDue(old, sight, belief, now)
+    public static GateState nextState(
+            GateSnapshot snapshot, Collection<ObservedShard> shards, long nowNanos, String newEpochId) {
+        GateState gate = snapshot.state();
+        for (ObservedShard shard : shards) {
+            gate = gate.mapSlots(
+                    shard.slots(),
+                    old -> old.hasReplicationId(shard.replicationId()) || !canReplace(old, shard, snapshot, nowNanos)
                             ? old
-                            : new Statement(old.from(), number, sight.history()));
+                            : new SlotEpoch(old.firstSlot(), newEpochId, shard.replicationId()));
         }
-        return gate.statements().size() > MOST_STATEMENTS ? gate.renewed(number) : gate;
+        return gate.epochs().size() > MAX_SLOT_RANGES ? gate.withNewEpoch(newEpochId) : gate;
     }
 
-    private static boolean isDue(Statement old, SeenShard sight, KnownGate belief, long now) {
-        return old.names(String.valueOf(sight.parent())) || now - belief.since(old) >= PATIENCE;
+    private static boolean canReplace(SlotEpoch old, ObservedShard shard, GateSnapshot snapshot, long nowNanos) {
+        return old.hasReplicationId(String.valueOf(shard.parentReplicationId()))
+                || nowNanos - snapshot.knownSinceNanos(old) >= SETTLE_NANOS;
     }
 
-    /**
-     * The gate for writers that cannot reach the primaries of some slots: closed for all slots of these primaries. Unchanged if
-     * they are closed already.
-     */
-    public static GateState away(GateState gate, Collection<Integer> slots, String number) {
-        List<String> histories =
-                slots.stream().map(slot -> gate.at(slot).history()).toList();
-        return gate.changed(
+    /** Closes all slots of the primaries that own these slots, for a writer that cannot reach them. Closed slots stay unchanged. */
+    public static GateState closeSlots(GateState gate, Collection<Integer> slots, String newEpochId) {
+        List<String> unreachableReplicationIds =
+                slots.stream().map(slot -> gate.epochAt(slot).replicationId()).toList();
+        return gate.mapSlots(
                 SlotRange.ALL,
-                old -> old.isClosed() || !histories.contains(old.history())
+                old -> old.isClosed() || !unreachableReplicationIds.contains(old.replicationId())
                         ? old
-                        : new Statement(old.from(), number, ""));
+                        : new SlotEpoch(old.firstSlot(), newEpochId, ""));
     }
 }

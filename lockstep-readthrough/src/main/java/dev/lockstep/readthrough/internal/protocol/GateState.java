@@ -1,6 +1,6 @@
 package dev.lockstep.readthrough.internal.protocol;
 
-import dev.lockstep.readthrough.internal.format.Entry;
+import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -12,197 +12,200 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the gate says: in which history of Redis values are valid, and under which number, for each slot.
+ * The content of the gate, the database row that records which Redis entries are valid. An entry is valid only if it carries its slot's
+ * epoch ID, and comes from a server with its slot's replication ID. A failover, which may undo deletions, changes both.
  *
- * <p>Its text in the database is {@code 0:NUMBER:HISTORY 5461:NUMBER:HISTORY}: each statement holds from its slot to the next
- * one's. Without a history the slots are closed: no value is valid there. An empty text is a gate that nobody has changed yet,
- * and closed. After the statements come the {@linkplain Lease leases} of near caches, if there are any.
+ * <p>The serialized form is {@code 0:EPOCH:REPLID 5461:EPOCH:REPLID}: each range extends to the start of the next. A range without a
+ * replication ID is <em>closed</em>: no entry is valid there. An empty text is the initial state. Any leases follow the ranges.
  *
- * @param statements in the order of their slots; the first one begins at slot 0
- * @param leases in the order of their caches
+ * @param epochs ordered by slot; the first begins at slot 0
+ * @param leases per cache, how long writers must wait for its near caches; ordered by lease ID
  */
-public record GateState(List<Statement> statements, List<Lease> leases) {
+public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
 
-    private static final Pattern LEASE = Pattern.compile(Lease.PREFIX + "[0-9]{1,4}:[0-9a-zA-Z]+:[0-9]{1,5}");
+    private static final Pattern LEASE_PATTERN =
+            Pattern.compile(NearLease.PREFIX + "[0-9]{1,4}:[0-9a-zA-Z]+:[0-9]{1,5}");
 
-    /** As the migration leaves it. */
-    public static final GateState NEW = new GateState(List.of(new Statement(0, "0", "")));
+    /** The state after the migration: all slots are closed. */
+    public static final GateState INITIAL = new GateState(List.of(new SlotEpoch(0, "0", "")));
 
     /**
-     * What the gate says of some slots.
+     * The current epoch of a slot range.
      *
-     * @param from the first of them
-     * @param number random, and given only once: values and claims with another one are void
-     * @param history in which values are valid; empty if in none
+     * @param epochId random and never reused; entries with another one are invalid
+     * @param replicationId of the Redis primary that readers may trust; empty if the range is closed
      */
-    public record Statement(int from, String number, String history) {
+    public record SlotEpoch(int firstSlot, String epochId, String replicationId) {
 
-        public boolean names(String other) {
-            return !isClosed() && history.equals(other);
+        public boolean hasReplicationId(String other) {
+            return !isClosed() && replicationId.equals(other);
         }
 
         public boolean isClosed() {
-            return history.isEmpty();
+            return replicationId.isEmpty();
         }
 
-        private boolean saysTheSameAs(Statement other) {
-            return number.equals(other.number) && history.equals(other.history);
+        private boolean canMergeWith(SlotEpoch other) {
+            return epochId.equals(other.epochId) && replicationId.equals(other.replicationId);
         }
 
-        private Statement from(int slot) {
-            return slot == from ? this : new Statement(slot, number, history);
+        private SlotEpoch startingAt(int slot) {
+            return slot == firstSlot ? this : new SlotEpoch(slot, epochId, replicationId);
         }
 
-        private String text() {
-            return from + ":" + number + ":" + history;
+        private String serialize() {
+            return firstSlot + ":" + epochId + ":" + replicationId;
         }
     }
 
     public GateState {
-        statements = List.copyOf(statements);
+        epochs = List.copyOf(epochs);
         leases = List.copyOf(leases);
     }
 
-    GateState(List<Statement> statements) {
-        this(statements, List.of());
+    GateState(List<SlotEpoch> epochs) {
+        this(epochs, List.of());
     }
 
     public static GateState parse(String text) {
         if (text.isBlank()) {
-            return NEW;
+            return INITIAL;
         }
-        List<Statement> statements = new ArrayList<>();
-        List<Lease> leases = new ArrayList<>();
-        int next = 0;
+        List<SlotEpoch> epochs = new ArrayList<>();
+        List<NearLease> leases = new ArrayList<>();
+        int minFirstSlot = 0;
         for (String part : text.strip().split(" ", -1)) {
-            if (LEASE.matcher(part).matches()) {
-                String[] fields = part.substring(Lease.PREFIX.length()).split(":", -1);
-                leases.add(new Lease(Integer.parseInt(fields[0]), fields[1], Integer.parseInt(fields[2])));
+            if (LEASE_PATTERN.matcher(part).matches()) {
+                String[] fields = part.substring(NearLease.PREFIX.length()).split(":", -1);
+                leases.add(new NearLease(Integer.parseInt(fields[0]), fields[1], Integer.parseInt(fields[2])));
                 continue;
             }
             String[] fields = part.split(":", -1);
-            boolean readable = fields.length == 3
+            boolean wellFormed = fields.length == 3
                     && fields[0].matches("[0-9]{1,5}")
-                    && Entry.isWord(fields[1])
-                    && (fields[2].isEmpty() || Entry.isWord(fields[2]));
-            int from = readable ? Integer.parseInt(fields[0]) : -1;
-            if (from < next || from > SlotRange.ALL.last() || (next == 0 && from > 0)) {
+                    && EntryFormat.isAlphanumeric(fields[1])
+                    && (fields[2].isEmpty() || EntryFormat.isAlphanumeric(fields[2]));
+            int firstSlot = wellFormed ? Integer.parseInt(fields[0]) : -1;
+            if (firstSlot < minFirstSlot || firstSlot > SlotRange.ALL.last() || (minFirstSlot == 0 && firstSlot > 0)) {
                 throw new IllegalArgumentException("The state of lockstep_gate cannot be read at \"" + part
                         + "\". Set it to '' and add 1 to its version: the cache starts empty, and"
                         + " shows nothing old.");
             }
-            statements.add(new Statement(from, fields[1], fields[2]));
-            next = from + 1;
+            epochs.add(new SlotEpoch(firstSlot, fields[1], fields[2]));
+            minFirstSlot = firstSlot + 1;
         }
-        return new GateState(statements, leases);
+        return new GateState(epochs, leases);
     }
 
-    public String text() {
+    public String serialize() {
         return Stream.concat(
-                        statements.stream().map(Statement::text),
-                        leases.stream().map(Lease::text))
+                        epochs.stream().map(SlotEpoch::serialize),
+                        leases.stream().map(NearLease::serialize))
                 .collect(Collectors.joining(" "));
     }
 
-    public Statement at(int slot) {
-        int i = statements.size() - 1;
-        while (statements.get(i).from() > slot) {
+    public SlotEpoch epochAt(int slot) {
+        int i = epochs.size() - 1;
+        while (epochs.get(i).firstSlot() > slot) {
             i--;
         }
-        return statements.get(i);
+        return epochs.get(i);
     }
 
-    /** The slots of one of the {@link #statements}. */
+    /** The slots of one of the {@link #epochs}. */
     SlotRange range(int i) {
-        return new SlotRange(statements.get(i).from(), end(i) - 1);
+        return new SlotRange(epochs.get(i).firstSlot(), endExclusive(i) - 1);
     }
 
-    private int end(int i) {
-        return i + 1 < statements.size() ? statements.get(i + 1).from() : SlotRange.ALL.last() + 1;
+    private int endExclusive(int i) {
+        return i + 1 < epochs.size() ? epochs.get(i + 1).firstSlot() : SlotRange.ALL.last() + 1;
     }
 
-    /** The statements that overlap these slots. */
-    List<Statement> within(SlotRange slots) {
-        List<Statement> some = new ArrayList<>();
-        for (int i = 0; i < statements.size(); i++) {
-            if (statements.get(i).from() <= slots.last() && end(i) > slots.first()) {
-                some.add(statements.get(i));
+    List<SlotEpoch> epochsOverlapping(SlotRange slots) {
+        List<SlotEpoch> overlapping = new ArrayList<>();
+        for (int i = 0; i < epochs.size(); i++) {
+            if (epochs.get(i).firstSlot() <= slots.last() && endExclusive(i) > slots.first()) {
+                overlapping.add(epochs.get(i));
             }
         }
-        return some;
+        return overlapping;
     }
 
-    /** Names a history for these slots. The new number voids their present values. */
-    public GateState named(SlotRange slots, String history, String number) {
-        return changed(slots, old -> new Statement(old.from(), number, history));
+    /** Records a replication ID for these slots. The new epoch ID invalidates their entries. */
+    public GateState withReplicationId(SlotRange slots, String replicationId, String epochId) {
+        return mapSlots(slots, old -> new SlotEpoch(old.firstSlot(), epochId, replicationId));
     }
 
     /**
-     * Voids all values, since the database may have lost the commits that they show. Also drops the leases, since no near cache
+     * Invalidates all entries, since the database may have lost the commits that they reflect. Also drops the leases, since no near cache
      * has a valid value that a writer must wait for.
      */
-    public GateState renewed(String number) {
-        GateState renewed = changed(SlotRange.ALL, old -> new Statement(old.from(), number, old.history()));
-        return new GateState(renewed.statements);
+    public GateState withNewEpoch(String epochId) {
+        GateState renewed =
+                mapSlots(SlotRange.ALL, old -> new SlotEpoch(old.firstSlot(), epochId, old.replicationId()));
+        return new GateState(renewed.epochs);
     }
 
-    /** The lease of a cache, by its lock; null if it never had one. */
+    /** The near-cache lease of a cache; null if it never had one. */
     @Nullable
-    Lease lease(int cache) {
-        for (Lease lease : leases) {
-            if (lease.cache() == cache) {
+    NearLease lease(int leaseId) {
+        for (NearLease lease : leases) {
+            if (lease.leaseId() == leaseId) {
                 return lease;
             }
         }
         return null;
     }
 
-    /** Whether every writer knows today's names of keys. */
-    public boolean allowsRenamedKeys() {
-        return leases.contains(Lease.NO_FIRST_RELEASE);
+    /**
+     * Whether keys whose Redis name differs from their {@code toString()} may be cached. Writers of Lockstep's first release would miss
+     * them.
+     */
+    public boolean allowsNormalizedKeys() {
+        return leases.contains(NearLease.NO_LEGACY_PROCESSES);
     }
 
     /** How long the lease of a cache is; 0 if it has none. */
-    public int millis(int cache) {
-        Lease lease = lease(cache);
+    public int leaseMillis(int leaseId) {
+        NearLease lease = lease(leaseId);
         return lease == null ? 0 : lease.millis();
     }
 
     /** Replaces the lease of a cache. */
-    public GateState with(Lease lease) {
-        List<Lease> result = new ArrayList<>(leases);
-        result.removeIf(old -> old.cache() == lease.cache());
+    public GateState withLease(NearLease lease) {
+        List<NearLease> result = new ArrayList<>(leases);
+        result.removeIf(old -> old.leaseId() == lease.leaseId());
         result.add(lease);
-        result.sort(Comparator.comparingInt(Lease::cache));
-        return new GateState(statements, result);
+        result.sort(Comparator.comparingInt(NearLease::leaseId));
+        return new GateState(epochs, result);
     }
 
-    /** Changes the statements for these slots only. */
-    GateState changed(SlotRange slots, UnaryOperator<Statement> change) {
-        List<Statement> result = new ArrayList<>();
-        for (int i = 0; i < statements.size(); i++) {
-            Statement old = statements.get(i);
-            int end = end(i);
-            int first = Math.max(old.from(), slots.first());
-            int after = Math.min(end, slots.last() + 1);
-            if (first >= after) {
-                add(result, old);
+    /** Applies a change to these slots only, splitting and merging ranges as needed. */
+    GateState mapSlots(SlotRange slots, UnaryOperator<SlotEpoch> change) {
+        List<SlotEpoch> result = new ArrayList<>();
+        for (int i = 0; i < epochs.size(); i++) {
+            SlotEpoch old = epochs.get(i);
+            int endExclusive = endExclusive(i);
+            int overlapStart = Math.max(old.firstSlot(), slots.first());
+            int overlapEnd = Math.min(endExclusive, slots.last() + 1);
+            if (overlapStart >= overlapEnd) {
+                appendMerging(result, old);
                 continue;
             }
-            if (old.from() < first) {
-                add(result, old);
+            if (old.firstSlot() < overlapStart) {
+                appendMerging(result, old);
             }
-            add(result, change.apply(old.from(first)));
-            if (after < end) {
-                add(result, old.from(after));
+            appendMerging(result, change.apply(old.startingAt(overlapStart)));
+            if (overlapEnd < endExclusive) {
+                appendMerging(result, old.startingAt(overlapEnd));
             }
         }
         return new GateState(result, leases);
     }
 
-    private static void add(List<Statement> statements, Statement next) {
-        if (statements.isEmpty() || !statements.get(statements.size() - 1).saysTheSameAs(next)) {
-            statements.add(next);
+    private static void appendMerging(List<SlotEpoch> epochs, SlotEpoch next) {
+        if (epochs.isEmpty() || !epochs.get(epochs.size() - 1).canMergeWith(next)) {
+            epochs.add(next);
         }
     }
 }

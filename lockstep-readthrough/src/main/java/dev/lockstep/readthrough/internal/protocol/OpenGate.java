@@ -5,34 +5,37 @@ import java.util.BitSet;
 import java.util.List;
 
 /**
- * The gate of a cache that is {@link Agreement#SOON_EQUAL}: always open, whatever the history, and with no locks. So it needs
- * nothing in the database.
+ * The no-op {@link Gate} of {@link Agreement#SOON_EQUAL} caches: it trusts every Redis primary, even after a failover, and reports all
+ * writer locks as free. So it needs nothing in the database.
  */
 public enum OpenGate implements Gate {
     INSTANCE;
 
-    /** Stands for every history. */
-    public static final String ANY_HISTORY = "any";
+    /** Used in place of the real replication ID, both here and in Redis replies, so that they always match. */
+    public static final String ANY_REPLICATION_ID = "any";
 
-    /** Allows renamed keys, since {@code Tripwires} guard them. */
-    private static final GateState STATE =
-            new GateState(List.of(new GateState.Statement(0, "soon", ANY_HISTORY)), List.of(Lease.NO_FIRST_RELEASE));
+    /**
+     * One constant epoch for all slots. The flag allows all keys to be cached, since {@link LegacyKeyGuard} handles writers of Lockstep's
+     * first release.
+     */
+    private static final GateState STATE = new GateState(
+            List.of(new GateState.SlotEpoch(0, "soon", ANY_REPLICATION_ID)), List.of(NearLease.NO_LEGACY_PROCESSES));
 
     @Override
-    public GateState now() {
+    public GateState currentState() {
         return STATE;
     }
 
     @Override
-    public BitSet free(BitSet locks) {
-        return locks;
+    public BitSet freeLocks(BitSet lockIds) {
+        return lockIds;
     }
 
     @Override
-    public boolean allowsNear(int cache, long nanos) {
+    public boolean allowsNearHits(int leaseId, long leaseNanos) {
         return true;
     }
 
     @Override
-    public void notice() {}
+    public void pollFaster() {}
 }

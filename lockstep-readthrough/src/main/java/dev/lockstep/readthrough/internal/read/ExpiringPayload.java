@@ -5,28 +5,35 @@ import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 
 /**
- * The payload that Redis gets for a loaded value, and its time to live.
+ * A loaded value as it is stored in Redis, and its time to live.
  *
- * @param payload says when it is to be refreshed, if the cache refreshes ahead
- * @param millis 0 if it is not kept
+ * @param payload the encoded value, with its refresh time if the cache refreshes ahead
+ * @param ttlMillis 0 if the value is not to be cached
  */
-record ExpiringPayload(String payload, long millis) {
+record ExpiringPayload(String payload, long ttlMillis) {
 
     /** Shortens each expiry by up to a tenth, so that values that were loaded together do not expire together. */
-    static ExpiringPayload of(String loaded, CacheConfig<?> spec, TimeAndRandom sources) {
-        return of(loaded, Long.MAX_VALUE, spec, sources);
+    static ExpiringPayload of(String loaded, CacheConfig<?> spec, TimeAndRandom timeAndRandom) {
+        return of(loaded, Long.MAX_VALUE, spec, timeAndRandom);
     }
 
-    /** @param maxMillis a limit for this value alone */
-    static ExpiringPayload of(String loaded, long maxMillis, CacheConfig<?> spec, TimeAndRandom sources) {
-        long most = Math.min(maxMillis, Payload.isAbsent(loaded) ? spec.absenceMillis() : spec.expiryMillis());
-        if (most == 0) {
+    /** @param maxTtlMillis a limit for this value alone */
+    static ExpiringPayload of(String loaded, long maxTtlMillis, CacheConfig<?> spec, TimeAndRandom timeAndRandom) {
+        long baseTtlMillis =
+                Math.min(maxTtlMillis, Payload.isAbsent(loaded) ? spec.absenceMillis() : spec.expiryMillis());
+        if (baseTtlMillis == 0) {
             return new ExpiringPayload(loaded, 0);
         }
-        long millis = Math.max(1, most - (long) (most * sources.random().getAsDouble() / 10));
-        long calm = millis - spec.aheadMillis();
-        boolean refreshes = spec.aheadMillis() > 0 && calm > 0;
+        long ttlMillis = Math.max(
+                1,
+                baseTtlMillis - (long) (baseTtlMillis * timeAndRandom.random().getAsDouble() / 10));
+        long refreshDelayMillis = ttlMillis - spec.refreshAheadMillis();
+        boolean refreshes = spec.refreshAheadMillis() > 0 && refreshDelayMillis > 0;
         return new ExpiringPayload(
-                refreshes ? Payload.due(loaded, sources.date().getAsLong() + calm) : loaded, millis);
+                refreshes
+                        ? Payload.withRefreshTime(
+                                loaded, timeAndRandom.wallClockMillis().getAsLong() + refreshDelayMillis)
+                        : loaded,
+                ttlMillis);
     }
 }

@@ -20,9 +20,9 @@ public record LookupResult<V>(
     public interface Claim {
 
         /** False if another caller is loading or changing the value. */
-        boolean holds();
+        boolean isHeld();
 
-        void loaded(String payload, long maxMillis);
+        void fill(String payload, long maxTtlMillis);
 
         void close();
     }

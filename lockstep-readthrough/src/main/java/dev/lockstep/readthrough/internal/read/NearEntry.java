@@ -1,7 +1,7 @@
 package dev.lockstep.readthrough.internal.read;
 
 import dev.lockstep.readthrough.ValueCodec;
-import dev.lockstep.readthrough.internal.format.Entry;
+import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import io.lettuce.core.codec.RedisCodec;
@@ -9,49 +9,53 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A Redis entry in a near cache. A shareable value is decoded once, on the first hit. Thread-safe.
+ * A Redis entry held in the in-process near cache. If the codec allows callers to share one object, the value is decoded only once, on the
+ * first hit. Thread-safe.
  *
  * @param <V> type of the values
  */
 final class NearEntry<V> {
 
     /** The text before the payload; the whole text if the entry is no value. */
-    final String head;
+    final String header;
 
-    final long dueAt;
+    final long refreshAtMillis;
 
     /** Null once the value is shared. */
     private volatile @Nullable String payload;
 
     // Published by the write that clears the payload.
-    private @Nullable V shared;
-    private String sharedStamp = "";
+    private @Nullable V sharedValue;
+    private String sharedFingerprint = "";
 
     private NearEntry(String text) {
-        head = Entry.head(text);
-        String encoded = text.substring(head.length());
+        header = EntryFormat.header(text);
+        String encoded = text.substring(header.length());
         payload = encoded;
-        dueAt = Payload.dueAt(encoded);
+        refreshAtMillis = Payload.refreshAtMillis(encoded);
     }
 
-    /** The value for a key with this stamp. For any other key it returns null, or fails as {@link Payload#checked} does. */
+    /**
+     * Returns the value if it was stored for this fingerprint, which distinguishes keys with the same Redis name. Otherwise returns null,
+     * or throws if the value is still encoded.
+     */
     @Nullable
-    LookupResult<V> valueFor(String stamp, ValueCodec<V> codec) {
+    LookupResult<V> valueFor(String keyFingerprint, ValueCodec<V> codec) {
         String encoded = payload;
         if (encoded != null) {
-            V value = Payload.checked(encoded, stamp, codec);
+            V value = Payload.decodeVerified(encoded, keyFingerprint, codec);
             if (value != null && !codec.isShareable(value)) {
                 return LookupResult.found(value);
             }
-            share(stamp, value);
+            share(keyFingerprint, value);
         }
-        return stamp.equals(sharedStamp) ? LookupResult.found(shared) : null;
+        return keyFingerprint.equals(sharedFingerprint) ? LookupResult.found(sharedValue) : null;
     }
 
-    private synchronized void share(String stamp, @Nullable V value) {
+    private synchronized void share(String keyFingerprint, @Nullable V value) {
         if (payload != null) {
-            shared = value;
-            sharedStamp = stamp;
+            sharedValue = value;
+            sharedFingerprint = keyFingerprint;
             payload = null;
         }
     }

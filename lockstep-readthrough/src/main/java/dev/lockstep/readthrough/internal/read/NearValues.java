@@ -7,14 +7,13 @@ import dev.lockstep.nearcache.NearCache;
 import dev.lockstep.nearcache.NearCacheSpec;
 import dev.lockstep.readthrough.Agreement;
 import dev.lockstep.readthrough.internal.format.KeyText;
+import dev.lockstep.readthrough.internal.protocol.EntryReply;
 import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateState;
-import dev.lockstep.readthrough.internal.protocol.Lease;
 import dev.lockstep.readthrough.internal.protocol.OpenGate;
-import dev.lockstep.readthrough.internal.protocol.Reading;
-import dev.lockstep.readthrough.internal.protocol.SeenEntry;
-import dev.lockstep.readthrough.internal.redis.Cell;
-import dev.lockstep.readthrough.internal.redis.Cells;
+import dev.lockstep.readthrough.internal.protocol.ReadState;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -27,15 +26,16 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Values of a cache that are kept in this JVM, in front of Redis.
+ * The in-process near cache in front of a cache's Redis entries.
  *
- * <p>A hit is a {@link Reading} that is answered out of memory, by the same rules: the gate is trusted now, it names the history of
- * Redis in which the value and the cache's name were read, and both carry its number. A key that Redis deleted a lease ago is gone: the
- * {@link NearCache} returns only what its primary has confirmed since then. A writer waits for that lease between its deletion and its
- * commit ({@link Lease}). So once the commit is visible, no reader gets an older value from here.
+ * <p>A hit is validated by {@link ReadState} like a read from Redis. The value and its generation token (whose deletion clears the
+ * namespace) must match the replication ID and epoch ID in the gate, the database row that changes with each failover.
  *
- * <p>A value is kept after a hit in Redis, by a second read in the background. Right after a load, that read would mostly find only the
- * claim.
+ * <p>The {@link NearCache} serves a key for at most one <em>lease</em> after its deletion in Redis. A writer waits that long between the
+ * deletion and its commit. So once the commit is visible, no reader gets an older value from here.
+ *
+ * <p>A value is fetched in the background after a hit in Redis. Right after a load, that fetch would mostly find only the loader's
+ * placeholder.
  */
 public final class NearValues<K, V> implements AutoCloseable {
 
@@ -43,105 +43,118 @@ public final class NearValues<K, V> implements AutoCloseable {
     private final CacheConfig<V> spec;
     private final Gate gate;
     private final Refreshes<K, V> refreshes;
-    private final Tripwires tripwires;
+    private final LegacyKeyGuard legacyGuard;
     private final long leaseNanos;
-    private final NearCache<String, NearEntry<V>> kept;
+    private final NearCache<String, NearEntry<V>> nearCache;
     public final LongAdder hits = new LongAdder();
 
     /** @param view of the servers where the values are */
     public NearValues(
-            Cells cells,
+            Keyspace keyspace,
             CacheConfig<V> spec,
             Gate gate,
             Refreshes<K, V> refreshes,
-            Tripwires tripwires,
+            LegacyKeyGuard legacyGuard,
             View<?, ?> view) {
-        leaseId = cells.leaseId();
+        leaseId = keyspace.leaseId();
         this.spec = spec;
         this.gate = gate;
         this.refreshes = refreshes;
-        this.tripwires = tripwires;
+        this.legacyGuard = legacyGuard;
         CacheConfig.NearSpec near = Objects.requireNonNull(spec.near());
         leaseNanos = near.lease().toNanos();
-        // Any consistency: the lease bounds what is kept, and replies that are not kept are not used.
-        kept = NearCache.over(
+        // Any consistency will do: the lease bounds the age of cached replies, and others are not used.
+        nearCache = NearCache.over(
                 view.codec(NearEntry.<V>codec()).reading(Consistency.any()),
-                NearCacheSpec.entries(near.entries() + cells.names().size()).lease(near.lease()));
+                NearCacheSpec.entries(
+                                near.maxEntries() + keyspace.generationKeys().size())
+                        .lease(near.lease()));
     }
 
-    /** The kept value of a key, if it is valid without contacting a server; else null. */
-    public @Nullable LookupResult<V> find(Cells cells, K key) {
-        GateState state = gate.now(); // first, so that the state is no older than this read
-        if (state == null || !gate.allowsNear(leaseId, leaseNanos)) {
+    /** The cached value of a key, if it is valid without contacting a server; else null. */
+    public @Nullable LookupResult<V> find(Keyspace keyspace, K key) {
+        GateState state = gate.currentState(); // first, so that the state is no older than this read
+        if (state == null || !gate.allowsNearHits(leaseId, leaseNanos)) {
             return null;
         }
-        KeyText keyText = cells.textOf(key);
-        if (keyText.renamed() && !state.allowsRenamedKeys()) {
+        KeyText keyText = keyspace.textOf(key);
+        // Writers of Lockstep's first release delete normalized keys under another name.
+        if (keyText.isNormalized() && !state.allowsNormalizedKeys()) {
             return null;
         }
-        String wire = tripwires.of(cells, key, keyText);
-        if (wire != null && !Tripwires.TEXT.equals(seen(kept.kept(wire)).text())) {
+        String guardKey = legacyGuard.guardKeyFor(keyspace, key, keyText);
+        if (guardKey != null
+                && !LegacyKeyGuard.GUARD_VALUE.equals(
+                        toReply(nearCache.kept(guardKey)).text())) {
             return null;
         }
-        Cell cell = cells.at(keyText);
-        Cell name = cells.nameOf(cell);
-        Tracked<NearEntry<V>> there = kept.kept(cell.key());
-        NearEntry<V> text = there == null ? null : there.value();
-        Reading reading = Reading.of(state, cell.slot(), name.slot(), "", cells.naming());
-        if (text == null
-                || reading.next() != Reading.Step.LOOK
-                || reading.after(seen(there), seen(kept.kept(name.key()))).next() != Reading.Step.SHOW) {
+        RedisKey redisKey = keyspace.valueKey(keyText);
+        RedisKey generationKey = keyspace.generationKeyFor(redisKey);
+        Tracked<NearEntry<V>> tracked = nearCache.kept(redisKey.key());
+        NearEntry<V> entry = tracked == null ? null : tracked.value();
+        ReadState readState =
+                ReadState.start(state, redisKey.slot(), generationKey.slot(), "", keyspace.generationPolicy());
+        if (entry == null
+                || readState.nextStep() != ReadState.Step.GET_OR_CLAIM
+                || readState
+                                .afterGetOrClaim(toReply(tracked), toReply(nearCache.kept(generationKey.key())))
+                                .nextStep()
+                        != ReadState.Step.HIT) {
             return null;
         }
-        String stamp = keyText.stamp();
-        for (Cells parent : cells.parents()) {
-            Cell parentName = parent.nameForChildren();
-            stamp = ParentNames.append(
-                    stamp,
-                    ParentNames.validName(
-                            seen(kept.kept(parentName.key())), state.at(parentName.slot()), parent.naming()));
+        String fingerprint = keyText.fingerprint();
+        for (Keyspace parent : keyspace.parents()) {
+            RedisKey parentGenerationKey = parent.generationKeyForChildren();
+            fingerprint = ParentGenerations.append(
+                    fingerprint,
+                    ParentGenerations.validGeneration(
+                            toReply(nearCache.kept(parentGenerationKey.key())),
+                            state.epochAt(parentGenerationKey.slot()),
+                            parent.generationPolicy()));
         }
-        if (stamp == null) {
+        if (fingerprint == null) {
             return null;
         }
-        LookupResult<V> found;
+        LookupResult<V> hit;
         try {
-            found = text.valueFor(stamp, cells.codec(spec));
+            hit = entry.valueFor(fingerprint, keyspace.codec(spec));
         } catch (RuntimeException e) {
             return null; // written by another release of the application; the read from Redis replaces it
         }
-        if (found != null) {
+        if (hit != null) {
             hits.increment();
-            refreshes.shown(key, text.dueAt);
+            refreshes.onHit(key, entry.refreshAtMillis);
         }
-        return found;
+        return hit;
     }
 
-    /** As {@link Reading#after} wants it, but without the payload. */
-    private SeenEntry seen(@Nullable Tracked<NearEntry<V>> there) {
-        if (there == null) {
-            return SeenEntry.NOTHING;
+    /** Presents a near-cache entry as a Redis reply, without its payload. */
+    private EntryReply toReply(@Nullable Tracked<NearEntry<V>> tracked) {
+        if (tracked == null) {
+            return EntryReply.UNAVAILABLE;
         }
-        String history = spec.agreement() == Agreement.SOON_EQUAL ? OpenGate.ANY_HISTORY : there.history();
-        if (history == null) {
-            return SeenEntry.NOTHING;
+        String replicationId =
+                spec.agreement() == Agreement.SOON_EQUAL ? OpenGate.ANY_REPLICATION_ID : tracked.history();
+        if (replicationId == null) {
+            return EntryReply.UNAVAILABLE;
         }
-        NearEntry<V> text = there.value();
-        return new SeenEntry(text == null ? null : text.head, history);
+        NearEntry<V> entry = tracked.value();
+        return new EntryReply(entry == null ? null : entry.header, replicationId);
     }
 
     /** The values of those of the keys that have one, in the order of the keys. */
-    public Map<K, V> getAll(Cells cells, Collection<? extends K> keys, Function<Collection<K>, Map<K, V>> further) {
-        Map<K, Optional<LookupResult<V>>> found = new LinkedHashMap<>();
-        keys.forEach(key -> found.computeIfAbsent(key, any -> Optional.ofNullable(find(cells, key))));
-        List<K> missing = found.entrySet().stream()
-                .filter(one -> one.getValue().isEmpty())
+    public Map<K, V> getAll(
+            Keyspace keyspace, Collection<? extends K> keys, Function<Collection<K>, Map<K, V>> fetchMissing) {
+        Map<K, Optional<LookupResult<V>>> hitsByKey = new LinkedHashMap<>();
+        keys.forEach(key -> hitsByKey.computeIfAbsent(key, any -> Optional.ofNullable(find(keyspace, key))));
+        List<K> missing = hitsByKey.entrySet().stream()
+                .filter(entry -> entry.getValue().isEmpty())
                 .map(Map.Entry::getKey)
                 .toList();
-        Map<K, V> others = missing.isEmpty() ? Map.of() : further.apply(missing);
+        Map<K, V> fetched = missing.isEmpty() ? Map.of() : fetchMissing.apply(missing);
         Map<K, V> values = new LinkedHashMap<>();
-        found.forEach((key, text) -> {
-            V value = text.isPresent() ? text.get().value() : others.get(key);
+        hitsByKey.forEach((key, hit) -> {
+            V value = hit.isPresent() ? hit.get().value() : fetched.get(key);
             if (value != null) {
                 values.put(key, value);
             }
@@ -150,25 +163,27 @@ public final class NearValues<K, V> implements AutoCloseable {
     }
 
     /** Fetches a value that was found in Redis, so that the next reader may find it here. */
-    public void keep(Cells cells, K key) {
-        KeyText text = cells.textOf(key);
-        Cell cell = cells.at(text);
-        kept.getAsync(cell.key());
-        kept.getAsync(cells.nameOf(cell).key());
-        cells.parents().forEach(parent -> kept.getAsync(parent.nameForChildren().key()));
-        String wire = tripwires.of(cells, key, text);
-        if (wire != null) {
-            kept.getAsync(wire);
+    public void prefetch(Keyspace keyspace, K key) {
+        KeyText text = keyspace.textOf(key);
+        RedisKey redisKey = keyspace.valueKey(text);
+        nearCache.getAsync(redisKey.key());
+        nearCache.getAsync(keyspace.generationKeyFor(redisKey).key());
+        keyspace.parents()
+                .forEach(parent ->
+                        nearCache.getAsync(parent.generationKeyForChildren().key()));
+        String guardKey = legacyGuard.guardKeyFor(keyspace, key, text);
+        if (guardKey != null) {
+            nearCache.getAsync(guardKey);
         }
     }
 
     /** Drops keys that this process has just deleted in Redis, without waiting for the invalidation. */
-    public void forget(Collection<Cell> cells) {
-        cells.forEach(cell -> kept.invalidate(cell.key()));
+    public void evict(Collection<RedisKey> redisKeys) {
+        redisKeys.forEach(redisKey -> nearCache.invalidate(redisKey.key()));
     }
 
     @Override
     public void close() {
-        kept.close();
+        nearCache.close();
     }
 }

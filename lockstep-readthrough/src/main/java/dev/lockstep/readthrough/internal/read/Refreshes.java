@@ -5,10 +5,10 @@ import dev.lockstep.readthrough.internal.format.KeyText;
 import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateState;
-import dev.lockstep.readthrough.internal.protocol.Reading;
-import dev.lockstep.readthrough.internal.redis.Cell;
-import dev.lockstep.readthrough.internal.redis.Cells;
+import dev.lockstep.readthrough.internal.protocol.ReadState;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.TimeAndRandom;
 import java.util.Set;
@@ -24,10 +24,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reloads values before they expire, while readers still get the present ones. {@link Reading} says how.
+ * Reloads cached values in the background before they expire, while readers still get the current ones.
  *
- * <p>A value that cannot be refreshed now stays. A hit tries again after {@link CacheSpec#longestLoad}; otherwise the value
- * expires as usual.
+ * <p>A refresh marks the value in Redis with a unique ID, loads, and replaces the marked value by compare-and-set. If a writer deletes the
+ * key meanwhile, nothing is stored.
+ *
+ * <p>A value that cannot be refreshed now stays. A hit tries again after {@link CacheSpec#longestLoad}; otherwise the value expires as
+ * usual.
  */
 public final class Refreshes<K, V> {
 
@@ -36,117 +39,123 @@ public final class Refreshes<K, V> {
     /** These threads take connections from the application's pool, which needs most of them for itself. */
     private static final int THREADS = 4;
 
-    private static final int MOST_WAITING = 1_000;
+    private static final int MAX_QUEUED = 1_000;
 
-    private final Cells cells;
+    private final Keyspace keyspace;
     private final CacheConfig<V> spec;
     private final Gate gate;
     private final RedisEntries entries;
-    private final Tripwires tripwires;
-    private final Loads<K, V> loads;
-    private final TimeAndRandom sources;
-    private final Executor threads;
-    private final Set<K> underWay = ConcurrentHashMap.newKeySet();
-    public final LongAdder count = new LongAdder();
+    private final LegacyKeyGuard legacyGuard;
+    private final LoadExecutor<K, V> loads;
+    private final TimeAndRandom timeAndRandom;
+    private final Executor executor;
+    private final Set<K> refreshingKeys = ConcurrentHashMap.newKeySet();
+    public final LongAdder refreshCount = new LongAdder();
 
     public Refreshes(
-            Cells cells,
+            Keyspace keyspace,
             CacheConfig<V> spec,
             Gate gate,
             RedisEntries entries,
-            Loads<K, V> loads,
-            TimeAndRandom sources,
-            Executor threads) {
-        this.cells = cells;
+            LoadExecutor<K, V> loads,
+            TimeAndRandom timeAndRandom,
+            Executor executor) {
+        this.keyspace = keyspace;
         this.spec = spec;
         this.gate = gate;
         this.entries = entries;
         this.loads = loads;
-        this.sources = sources;
-        this.threads = threads;
-        tripwires = new Tripwires(spec, entries);
+        this.timeAndRandom = timeAndRandom;
+        this.executor = executor;
+        legacyGuard = new LegacyKeyGuard(spec, entries);
     }
 
     /** Threads for all caches of a database. They end when they have had nothing to do for a while. */
-    public static ThreadPoolExecutor threads() {
-        ThreadPoolExecutor threads = new ThreadPoolExecutor(
-                THREADS, THREADS, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(MOST_WAITING), task -> {
+    public static ThreadPoolExecutor newExecutor() {
+        ThreadPoolExecutor executor = new ThreadPoolExecutor(
+                THREADS, THREADS, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(MAX_QUEUED), task -> {
                     Thread thread = new Thread(task, "lockstep-refresh");
                     thread.setDaemon(true);
                     return thread;
                 });
-        threads.allowCoreThreadTimeOut(true);
-        return threads;
+        executor.allowCoreThreadTimeOut(true);
+        return executor;
     }
 
     /** Starts a refresh after a hit, if the value is due. Does not wait. */
-    public void shown(K key, long dueAt) {
-        if (dueAt > now() || spec.aheadMillis() == 0 || !underWay.add(key)) {
+    public void onHit(K key, long refreshAtMillis) {
+        if (refreshAtMillis > nowMillis() || spec.refreshAheadMillis() == 0 || !refreshingKeys.add(key)) {
             return;
         }
         try {
-            threads.execute(() -> {
+            executor.execute(() -> {
                 try {
                     refresh(key);
                 } catch (RuntimeException e) {
-                    log.debug("A value of {} was not refreshed", cells, e); // a later miss reports it
+                    log.debug("A value of {} was not refreshed", keyspace, e); // a later miss reports it
                 } finally {
-                    underWay.remove(key);
+                    refreshingKeys.remove(key);
                 }
             });
         } catch (RejectedExecutionException e) {
-            underWay.remove(key); // too much to do, or closed
+            refreshingKeys.remove(key); // too much to do, or closed
         }
     }
 
     private void refresh(K key) {
         KeyText text = KeyText.of(key);
-        Cell cell = cells.at(text);
-        Cell name = cells.nameOf(cell);
-        Reading reading = mark(cell, name);
-        if (reading == null || reading.next() != Reading.Step.LOAD) {
+        RedisKey valueKey = keyspace.valueKey(text);
+        RedisKey generationKey = keyspace.generationKeyFor(valueKey);
+        ReadState readState = markForRefresh(valueKey, generationKey);
+        if (readState == null || readState.nextStep() != ReadState.Step.LOAD) {
             return;
         }
-        Loads.Loaded<String> loaded = loads.load(key, sources.clock().getAsLong());
-        if (!loaded.mayBeKept()) {
+        LoadExecutor.LoadResult<String> loaded =
+                loads.load(key, timeAndRandom.nanoClock().getAsLong());
+        if (!loaded.cacheable()) {
             return;
         }
-        V value = Payload.value(loaded.payload(), spec.codec());
-        ExpiringPayload life =
-                ExpiringPayload.of(Payload.stamped(loaded.payload(), text.stamp(), value), spec, sources);
-        reading = reading.after(life.payload());
-        if (life.millis() > 0) {
-            tripwires.extend(tripwires.of(cells, key, text), life.millis());
-            entries.replace(cell.key(), reading.expected(), reading.text(), life.millis())
+        V value = Payload.decode(loaded.payload(), spec.codec());
+        ExpiringPayload expiring = ExpiringPayload.of(
+                Payload.withFingerprint(loaded.payload(), text.fingerprint(), value), spec, timeAndRandom);
+        readState = readState.afterLoad(expiring.payload());
+        if (expiring.ttlMillis() > 0) {
+            legacyGuard.extendTtl(legacyGuard.guardKeyFor(keyspace, key, text), expiring.ttlMillis());
+            entries.compareAndSet(valueKey.key(), readState.expectedEntry(), readState.newEntry(), expiring.ttlMillis())
                     .toCompletableFuture()
                     .join();
         } else {
-            entries.remove(cell.key(), String.valueOf(reading.expected()));
+            entries.compareAndDelete(valueKey.key(), String.valueOf(readState.expectedEntry()));
         }
-        count.increment();
+        refreshCount.increment();
     }
 
     /** Reads the value again, and marks it if it is still due; null if there is nothing to refresh. */
-    private @Nullable Reading mark(Cell cell, Cell name) {
-        GateState state = gate.now();
-        if (state == null) {
+    private @Nullable ReadState markForRefresh(RedisKey valueKey, RedisKey generationKey) {
+        GateState gateState = gate.currentState();
+        if (gateState == null) {
             return null;
         }
-        Reading begun =
-                Reading.of(state, cell.slot(), name.slot(), sources.words().get(), cells.naming());
-        Reading reading = entries.glance(begun, cell, name);
-        if (reading == null
-                || reading.next() != Reading.Step.SHOW
-                || Payload.dueAt(String.valueOf(reading.payload())) > now()) {
+        ReadState initial = ReadState.start(
+                gateState,
+                valueKey.slot(),
+                generationKey.slot(),
+                timeAndRandom.uniqueIds().get(),
+                keyspace.generationPolicy());
+        ReadState readState = entries.peek(initial, valueKey, generationKey);
+        if (readState == null
+                || readState.nextStep() != ReadState.Step.HIT
+                || Payload.refreshAtMillis(String.valueOf(readState.payload())) > nowMillis()) {
             return null;
         }
-        reading = reading.refresh(now() + spec.longestLoadMillis());
-        return reading.after(entries.exchange(cell.key(), String.valueOf(reading.expected()), reading.text())
+        readState = readState.startRefresh(nowMillis() + spec.maxLoadMillis());
+        return readState.afterCompareAndSet(entries.compareAndSetKeepTtl(
+                        valueKey.key(), String.valueOf(readState.expectedEntry()), readState.newEntry())
                 .toCompletableFuture()
                 .join());
     }
 
-    private long now() {
-        return sources.date().getAsLong();
+    private long nowMillis() {
+        return timeAndRandom.wallClockMillis().getAsLong();
     }
 }

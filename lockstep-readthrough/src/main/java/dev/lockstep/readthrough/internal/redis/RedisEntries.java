@@ -3,11 +3,10 @@ package dev.lockstep.readthrough.internal.redis;
 import dev.lockstep.client.Testimony;
 import dev.lockstep.client.View;
 import dev.lockstep.client.Witness;
-import dev.lockstep.readthrough.internal.format.Entry;
-import dev.lockstep.readthrough.internal.protocol.KnownGate;
+import dev.lockstep.readthrough.internal.protocol.EntryReply;
+import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.OpenGate;
-import dev.lockstep.readthrough.internal.protocol.Reading;
-import dev.lockstep.readthrough.internal.protocol.SeenEntry;
+import dev.lockstep.readthrough.internal.protocol.ReadState;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.CommandOutput;
@@ -29,223 +28,243 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads, replaces and deletes a cache's {@linkplain Entry entries} in Redis. Each result names the history in which the
- * command ran. A command that fails, or whose slot is migrating, yields {@link SeenEntry#NOTHING}.
+ * The Redis commands for a cache's entries. An entry is a value, a claim (the placeholder of a reader that is loading the value), or a
+ * namespace's generation token.
+ *
+ * <p>Each result includes the replication ID of the server that ran the command, so that callers can detect failovers. A command that
+ * fails, or whose slot is migrating, yields {@link EntryReply#UNAVAILABLE}.
  */
 public final class RedisEntries {
 
     /** One character for each byte, whatever a key holds. */
     public static final StringCodec CODEC = new StringCodec(StandardCharsets.ISO_8859_1);
 
-    private static final Duration BELIEVED = Duration.ofNanos(KnownGate.LASTS / 2);
+    private static final Duration MAX_REPLICATION_ID_AGE = Duration.ofNanos(GateSnapshot.VALIDITY_NANOS / 2);
 
-    /** Sets a claim if the key is missing, else returns its text. For servers before 7.0, and for keys of other types. */
-    private static final String LOOK = "local there = redis.pcall('GET', KEYS[1])"
+    /**
+     * Returns the entry at KEYS[1], or sets the claim ARGV[1] for ARGV[2] milliseconds if there is none. For servers before 7.0, and for
+     * keys of other types, which read as the empty string.
+     */
+    private static final String GET_OR_CLAIM_SCRIPT = "local there = redis.pcall('GET', KEYS[1])"
             + " if type(there) == 'table' then return '' end"
             + " if not there then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) end"
             + " return there";
 
-    /** Replaces what is expected; answers {@code =} if it did, and else what is there. */
-    private static final String REPLACE = "local there = redis.pcall('GET', KEYS[1])"
+    /**
+     * Sets KEYS[1] to ARGV[3], with the SET options from ARGV[4] on, if it equals ARGV[2] (ARGV[1] is 1) or is missing (ARGV[1] is 0).
+     * Returns {@code =} on success; otherwise {@code !} followed by the current entry, or nil.
+     */
+    private static final String COMPARE_AND_SET_SCRIPT = "local there = redis.pcall('GET', KEYS[1])"
             + " if type(there) == 'table' then there = '' end"
             + " if (there and ARGV[1] == '1' and there == ARGV[2]) or (not there and ARGV[1] == '0') then"
             + " redis.call('SET', KEYS[1], ARGV[3], unpack(ARGV, 4)) return '=' end"
             + " return there and '!' .. there";
 
-    private static final String REMOVE =
+    private static final String COMPARE_AND_DELETE_SCRIPT =
             "if redis.pcall('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
 
     private static final Logger log = LoggerFactory.getLogger(RedisEntries.class);
 
-    private static final Set<String> LASTING = Set.of("NOPERM", "OOM", "MISCONF", "NOREPLICAS");
+    private static final Set<String> PERSISTENT_ERROR_CODES = Set.of("NOPERM", "OOM", "MISCONF", "NOREPLICAS");
 
-    private final String cache;
-    private final Set<String> told = ConcurrentHashMap.newKeySet();
-    private final AtomicReference<@Nullable String> lastRefusal = new AtomicReference<>();
+    private final String cacheName;
+    private final Set<String> loggedErrorCodes = ConcurrentHashMap.newKeySet();
+    private final AtomicReference<@Nullable String> lastPersistentError = new AtomicReference<>();
+    /**
+     * Adds the replication ID to replies: {@code believed} uses a recently reported one, and {@code proven} sends INFO after the command.
+     */
     private final Witness<String, String> witness;
-    private final boolean anyHistory;
-    private volatile boolean old;
-    private volatile boolean refusesGetex;
+
+    private final boolean ignoreReplicationId;
+    private volatile boolean setNxGetUnsupported;
+    private volatile boolean getexUnavailable;
 
     /**
-     * @param cache its name, for the log
-     * @param anyHistory whether it does not matter in which history an answer was given, if only there is one
+     * @param cacheName for log messages
+     * @param ignoreReplicationId whether all replies get the same constant ID, as soon-equal caches need
      */
-    public RedisEntries(String cache, View<?, ?> view, boolean anyHistory) {
-        this.cache = cache;
+    public RedisEntries(String cacheName, View<?, ?> view, boolean ignoreReplicationId) {
+        this.cacheName = cacheName;
         witness = Witness.over(view.codec(CODEC));
-        this.anyHistory = anyHistory;
+        this.ignoreReplicationId = ignoreReplicationId;
     }
 
     /** Sets a claim if the key is missing. Returns what was there before. */
-    public CompletionStage<SeenEntry> look(String key, String claim, long millis) {
-        if (old) {
-            return lookByScript(key, claim, millis);
+    public CompletionStage<EntryReply> getOrClaim(String key, String claim, long ttlMillis) {
+        if (setNxGetUnsupported) {
+            return getOrClaimByScript(key, claim, ttlMillis);
         }
         CommandArgs<String, String> arguments =
-                key(key).addValue(claim).add("NX").add("GET").add("PX").add(millis);
-        CompletionStage<Testimony<String>> asked =
-                witness.believed(new Command<>(CommandType.SET, new ValueOutput<>(CODEC), arguments), BELIEVED);
-        return asked.handle((told, failure) -> {
-                    if (failure instanceof RedisCommandExecutionException refusal) {
-                        String why = String.valueOf(refusal.getMessage());
-                        old |= why.contains("syntax error");
-                        if (why.contains("syntax error") || why.startsWith("WRONGTYPE")) {
-                            return lookByScript(key, claim, millis);
+                keyArgs(key).addValue(claim).add("NX").add("GET").add("PX").add(ttlMillis);
+        CompletionStage<Testimony<String>> pending = witness.believed(
+                new Command<>(CommandType.SET, new ValueOutput<>(CODEC), arguments), MAX_REPLICATION_ID_AGE);
+        return pending.handle((result, failure) -> {
+                    if (failure instanceof RedisCommandExecutionException error) {
+                        String message = String.valueOf(error.getMessage());
+                        setNxGetUnsupported |= message.contains("syntax error");
+                        if (message.contains("syntax error") || message.startsWith("WRONGTYPE")) {
+                            return getOrClaimByScript(key, claim, ttlMillis);
                         }
                     }
-                    return orStoredValue(key, told, failure);
+                    return orStoredValue(key, result, failure);
                 })
                 .thenCompose(stage -> stage);
     }
 
     /** A server that refuses writes, for example when it is full, refuses the claim even if the key has a value. */
-    private CompletionStage<SeenEntry> orStoredValue(
+    private CompletionStage<EntryReply> orStoredValue(
             String key, @Nullable Testimony<String> reply, @Nullable Throwable failure) {
-        SeenEntry seen = seen(reply, failure);
+        EntryReply entryReply = toEntryReply(reply, failure);
         if (failure instanceof RedisCommandExecutionException
                 && String.valueOf(failure.getMessage()).matches("(?s)(OOM|MISCONF|NOREPLICAS) .*")) {
             return get(key).thenApply(
-                            stored -> stored.text() != null && stored.text().startsWith("V") ? stored : seen);
+                            stored -> stored.text() != null && stored.text().startsWith("V") ? stored : entryReply);
         }
-        return CompletableFuture.completedFuture(seen);
+        return CompletableFuture.completedFuture(entryReply);
     }
 
-    private CompletionStage<SeenEntry> lookByScript(String key, String claim, long millis) {
-        return script(new ValueOutput<>(CODEC), LOOK, key, List.of(claim, "" + millis))
-                .handle(this::seen);
+    private CompletionStage<EntryReply> getOrClaimByScript(String key, String claim, long ttlMillis) {
+        return eval(new ValueOutput<>(CODEC), GET_OR_CLAIM_SCRIPT, key, List.of(claim, "" + ttlMillis))
+                .handle(this::toEntryReply);
     }
 
     /**
-     * Reads a key, but not from a server that has just become a replica: it may have older data long before {@link #BELIEVED} is over.
+     * Reads a key, but not from a server that has just become a replica: it may have older data long before {@link #MAX_REPLICATION_ID_AGE} is over.
      * A replica refuses GETEX, which without options changes nothing, and costs as little as GET.
      */
-    public CompletionStage<SeenEntry> get(String key) {
-        if (anyHistory) {
-            return witness.believed(read(CommandType.GET, key), BELIEVED).handle(this::seen);
+    public CompletionStage<EntryReply> get(String key) {
+        if (ignoreReplicationId) {
+            return witness.believed(readCommand(CommandType.GET, key), MAX_REPLICATION_ID_AGE)
+                    .handle(this::toEntryReply);
         }
-        if (refusesGetex) {
-            return provenGet(key);
+        if (getexUnavailable) {
+            return getWithInfo(key);
         }
-        return witness.believed(read(CommandType.GETEX, key), BELIEVED)
-                .handle((told, failure) -> {
-                    if (failure instanceof RedisCommandExecutionException refusal) {
-                        String why = String.valueOf(refusal.getMessage());
-                        refusesGetex |= why.startsWith("NOPERM") || why.contains("unknown command");
-                        return provenGet(key);
+        return witness.believed(readCommand(CommandType.GETEX, key), MAX_REPLICATION_ID_AGE)
+                .handle((result, failure) -> {
+                    if (failure instanceof RedisCommandExecutionException error) {
+                        String message = String.valueOf(error.getMessage());
+                        getexUnavailable |= message.startsWith("NOPERM") || message.contains("unknown command");
+                        return getWithInfo(key);
                     }
-                    return CompletableFuture.completedFuture(seen(told, failure));
+                    return CompletableFuture.completedFuture(toEntryReply(result, failure));
                 })
                 .thenCompose(stage -> stage);
     }
 
-    private CompletionStage<SeenEntry> provenGet(String key) {
-        return witness.proven(read(CommandType.GET, key)).handle(this::seen);
+    private CompletionStage<EntryReply> getWithInfo(String key) {
+        return witness.proven(readCommand(CommandType.GET, key)).handle(this::toEntryReply);
     }
 
-    private static Command<String, String, String> read(CommandType type, String key) {
-        return new Command<>(type, new ValueOutput<>(CODEC), key(key));
+    private static Command<String, String, String> readCommand(CommandType type, String key) {
+        return new Command<>(type, new ValueOutput<>(CODEC), keyArgs(key));
     }
 
-    /** Carries out the step {@code LOOK} without setting a claim; null if there is nothing to read. */
-    public @Nullable Reading glance(Reading reading, Cell cell, Cell name) {
-        if (reading.next() != Reading.Step.LOOK) {
+    /** Runs a read's first step without setting a claim. Returns the next state, or null if there is nothing to read. */
+    public @Nullable ReadState peek(ReadState state, RedisKey valueKey, RedisKey generationKey) {
+        if (state.nextStep() != ReadState.Step.GET_OR_CLAIM) {
             return null;
         }
-        CompletionStage<SeenEntry> askedForName = get(name.key());
-        SeenEntry value = get(cell.key()).toCompletableFuture().join();
+        CompletionStage<EntryReply> pendingGeneration = get(generationKey.key());
+        EntryReply value = get(valueKey.key()).toCompletableFuture().join();
         return value.text() == null
                 ? null
-                : reading.after(value, askedForName.toCompletableFuture().join());
+                : state.afterGetOrClaim(
+                        value, pendingGeneration.toCompletableFuture().join());
     }
 
-    /** Replaces what is expected, where null stands for nothing. Returns what is there afterwards. */
-    public CompletionStage<SeenEntry> replace(String key, @Nullable String expected, String text, long millis) {
-        return replace(
+    /** Replaces the expected entry, where null means a missing key. Returns the entry that is there afterwards. */
+    public CompletionStage<EntryReply> compareAndSet(
+            String key, @Nullable String expected, String text, long ttlMillis) {
+        return compareAndSet(
                 key,
                 text,
                 expected == null
-                        ? List.of("0", "", text, "PX", "" + millis)
-                        : List.of("1", expected, text, "PX", "" + millis));
+                        ? List.of("0", "", text, "PX", "" + ttlMillis)
+                        : List.of("1", expected, text, "PX", "" + ttlMillis));
     }
 
-    /** As {@link #replace}, but keeps the key's expiry. */
-    public CompletionStage<SeenEntry> exchange(String key, String expected, String text) {
-        return replace(key, text, List.of("1", expected, text, "KEEPTTL"));
+    /** As {@link #compareAndSet}, but keeps the key's expiry. */
+    public CompletionStage<EntryReply> compareAndSetKeepTtl(String key, String expected, String text) {
+        return compareAndSet(key, text, List.of("1", expected, text, "KEEPTTL"));
     }
 
-    private CompletionStage<SeenEntry> replace(String key, String text, List<String> arguments) {
-        return script(new ValueOutput<>(CODEC), REPLACE, key, arguments).handle((told, failure) -> {
-            SeenEntry answer = seen(told, failure);
-            String there = answer.text();
-            return there == null
-                    ? answer
-                    : new SeenEntry(there.equals("=") ? text : there.substring(1), answer.history());
-        });
+    private CompletionStage<EntryReply> compareAndSet(String key, String text, List<String> arguments) {
+        return eval(new ValueOutput<>(CODEC), COMPARE_AND_SET_SCRIPT, key, arguments)
+                .handle((result, failure) -> {
+                    EntryReply reply = toEntryReply(result, failure);
+                    String scriptResult = reply.text();
+                    return scriptResult == null
+                            ? reply
+                            : new EntryReply(
+                                    scriptResult.equals("=") ? text : scriptResult.substring(1), reply.replicationId());
+                });
     }
 
     /** Removes a claim. If the server refuses scripts, deletes whatever is there, which costs at most one more load. */
-    public CompletionStage<?> remove(String key, String claim) {
-        return script(new IntegerOutput<>(CODEC), REMOVE, key, List.of(claim)).handle((told, failure) -> {
-            if (failure instanceof RedisCommandExecutionException) {
-                delete(List.of(key));
-            }
-            return true;
-        });
+    public CompletionStage<?> compareAndDelete(String key, String claim) {
+        return eval(new IntegerOutput<>(CODEC), COMPARE_AND_DELETE_SCRIPT, key, List.of(claim))
+                .handle((result, failure) -> {
+                    if (failure instanceof RedisCommandExecutionException) {
+                        delete(List.of(key));
+                    }
+                    return true;
+                });
     }
 
-    /** Deletes keys of one slot, and returns in which history; empty if that is unknown, or on failure. */
+    /** Deletes keys of one slot, and returns the server's replication ID; empty if that is unknown, or on failure. */
     public CompletionStage<String> delete(List<String> keys) {
         return witness.proven(new Command<>(
                         CommandType.DEL, new IntegerOutput<>(CODEC), new CommandArgs<>(CODEC).addKeys(keys)))
-                .handle((told, failure) -> seen(told, failure).history());
+                .handle((result, failure) -> toEntryReply(result, failure).replicationId());
     }
 
-    private <T> CompletionStage<Testimony<T>> script(
+    private <T> CompletionStage<Testimony<T>> eval(
             CommandOutput<String, String, T> output, String script, String key, List<String> arguments) {
         return witness.believed(
                 new Command<>(
                         CommandType.EVAL,
                         output,
                         new CommandArgs<>(CODEC).add(script).add(1).addKey(key).addValues(arguments)),
-                BELIEVED);
+                MAX_REPLICATION_ID_AGE);
     }
 
-    private static CommandArgs<String, String> key(String key) {
+    private static CommandArgs<String, String> keyArgs(String key) {
         return new CommandArgs<>(CODEC).addKey(key);
     }
 
-    private SeenEntry seen(@Nullable Testimony<?> told, @Nullable Throwable failure) {
-        tell(failure);
-        if (failure != null || told == null || told.slotMoves()) {
-            return SeenEntry.NOTHING;
+    private EntryReply toEntryReply(@Nullable Testimony<?> result, @Nullable Throwable failure) {
+        reportIfPersistent(failure);
+        if (failure != null || result == null || result.slotMoves()) {
+            return EntryReply.UNAVAILABLE;
         }
-        String history = anyHistory ? OpenGate.ANY_HISTORY : told.history();
-        return new SeenEntry(told.value() instanceof String text ? text : null, history == null ? "" : history);
+        String replicationId = ignoreReplicationId ? OpenGate.ANY_REPLICATION_ID : result.history();
+        return new EntryReply(
+                result.value() instanceof String text ? text : null, replicationId == null ? "" : replicationId);
     }
 
     /** The last error that an operator has to fix, if one has come since the last call. */
-    public @Nullable String takeRefusal() {
-        return lastRefusal.getAndSet(null);
+    public @Nullable String takePersistentError() {
+        return lastPersistentError.getAndSet(null);
     }
 
     /** Logs once each error that an operator has to fix. */
-    public void tell(@Nullable Throwable failure) {
+    public void reportIfPersistent(@Nullable Throwable failure) {
         if (!(failure instanceof RedisCommandExecutionException)) {
             return;
         }
-        String refusal = String.valueOf(failure.getMessage());
-        String reason = refusal.split(" ", 2)[0];
-        if (!LASTING.contains(reason)) {
+        String error = String.valueOf(failure.getMessage());
+        String errorCode = error.split(" ", 2)[0];
+        if (!PERSISTENT_ERROR_CODES.contains(errorCode)) {
             return;
         }
-        lastRefusal.set(refusal);
-        if (told.add(reason)) {
+        lastPersistentError.set(error);
+        if (loggedErrorCodes.add(errorCode)) {
             log.warn(
                     "Redis refuses what the cache {} beside a database needs, so its values are loaded: {}{}",
-                    cache,
-                    refusal,
-                    reason.equals("NOPERM") ? ". The user needs +get +set +del +eval" : "");
+                    cacheName,
+                    error,
+                    errorCode.equals("NOPERM") ? ". The user needs +get +set +del +eval" : "");
         }
     }
 }

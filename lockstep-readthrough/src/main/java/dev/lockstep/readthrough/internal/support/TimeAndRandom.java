@@ -7,9 +7,10 @@ import java.util.function.Supplier;
 /**
  * The clocks and random values that the caches use.
  *
- * @param clock nanoseconds of a clock that never goes back
- * @param date milliseconds since 1970, by the system clock
+ * @param nanoClock monotonic nanoseconds
+ * @param wallClockMillis milliseconds since 1970
  * @param random from 0 to 1
- * @param words that are unique among all processes
+ * @param uniqueIds alphanumeric IDs that are unique among all processes
  */
-public record TimeAndRandom(LongSupplier clock, LongSupplier date, DoubleSupplier random, Supplier<String> words) {}
+public record TimeAndRandom(
+        LongSupplier nanoClock, LongSupplier wallClockMillis, DoubleSupplier random, Supplier<String> uniqueIds) {}

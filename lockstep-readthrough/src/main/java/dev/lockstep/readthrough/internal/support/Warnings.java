@@ -13,7 +13,7 @@ public final class Warnings {
 
     private final Set<String> logged = ConcurrentHashMap.newKeySet();
 
-    public void once(String format, Object... arguments) {
+    public void warnOnce(String format, Object... arguments) {
         if (!logged.contains(format) && logged.add(format)) {
             log.warn(format, arguments);
         }

@@ -1,7 +1,7 @@
 package dev.lockstep.readthrough.internal.write;
 
 import dev.lockstep.readthrough.internal.jdbc.Sql;
-import dev.lockstep.readthrough.internal.redis.Cell;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
 import java.sql.Connection;
 import java.util.BitSet;
 import java.util.List;
@@ -11,45 +11,46 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.UnaryOperator;
 
 /**
- * Chooses the locks of a transaction: those of its keys while they are few, and else the one lock of their cache.
+ * Lock escalation for a transaction that changes cached rows: it takes one database lock per key while there are few, and otherwise the
+ * single lock of the whole cache.
  *
- * <p>Readers ask for both, so either one is safe. But all caches share the locks of keys, and PostgreSQL keeps locks in a table of fixed
- * size that all programs share. With its cache's lock, a large transaction keeps only that cache from being filled.
+ * <p>Readers check both before they cache a value, so either is safe. But all caches share the key locks, and PostgreSQL keeps the locks of
+ * all programs in a table of fixed size. With the cache's lock, a large transaction blocks fills of that cache only.
  */
 final class LockBudget {
 
     /** Half of what PostgreSQL reserves for a transaction by default. */
-    static final int MOST = 32;
+    static final int MAX_KEY_LOCKS = 32;
 
-    private final UnaryOperator<BitSet> free;
-    private final Set<Integer> ofCaches = ConcurrentHashMap.newKeySet();
+    private final UnaryOperator<BitSet> findFreeLocks;
+    private final Set<Integer> cacheLockIds = ConcurrentHashMap.newKeySet();
     /** The locks that a connection may still hold: JDBC does not say when a transaction ends. */
-    private final Map<Connection, BitSet> taken = Sql.byConnection();
+    private final Map<Connection, BitSet> heldByConnection = Sql.newWeakConnectionMap();
 
-    /** @param free returns the locks that no transaction holds */
-    LockBudget(UnaryOperator<BitSet> free) {
-        this.free = free;
+    /** @param findFreeLocks returns the locks that no transaction holds */
+    LockBudget(UnaryOperator<BitSet> findFreeLocks) {
+        this.findFreeLocks = findFreeLocks;
     }
 
     /** Reserves the lock of a cache. A key of another cache must not take it, or this cache could not be filled. */
-    void reserve(int lock) {
-        ofCaches.add(lock);
+    void reserve(int lockId) {
+        cacheLockIds.add(lockId);
     }
 
-    /** @param changed by the locks of their caches */
-    BitSet choose(Connection transaction, Map<Integer, List<Cell>> changed) {
-        BitSet held = taken.computeIfAbsent(transaction, any -> new BitSet());
+    /** Returns the IDs of the locks that the transaction must take. */
+    BitSet chooseLocks(Connection transaction, Map<Integer, List<RedisKey>> keysByCacheLock) {
+        BitSet held = heldByConnection.computeIfAbsent(transaction, any -> new BitSet());
         BitSet chosen = new BitSet();
-        changed.forEach((cache, cells) -> {
-            BitSet wanted = new BitSet();
-            for (Cell cell : cells) {
-                int lock = cell.lock();
-                wanted.set(ofCaches.contains(lock) ? cache : lock);
+        keysByCacheLock.forEach((cacheLockId, redisKeys) -> {
+            BitSet keyLocks = new BitSet();
+            for (RedisKey redisKey : redisKeys) {
+                int lockId = redisKey.lockId();
+                keyLocks.set(cacheLockIds.contains(lockId) ? cacheLockId : lockId);
             }
-            if (wanted.get(cache) || stillHolds(held, cache) || !fits(wanted, held, chosen)) {
-                chosen.set(cache);
+            if (keyLocks.get(cacheLockId) || stillHolds(held, cacheLockId) || !fits(keyLocks, held, chosen)) {
+                chosen.set(cacheLockId);
             } else {
-                chosen.or(wanted);
+                chosen.or(keyLocks);
             }
         });
         held.or(chosen);
@@ -57,20 +58,20 @@ final class LockBudget {
     }
 
     /** Saves a large transaction from querying all its locks with each further call. */
-    private boolean stillHolds(BitSet held, int cache) {
-        if (held.get(cache)) {
-            BitSet one = new BitSet();
-            one.set(cache);
-            held.andNot(free.apply(one));
+    private boolean stillHolds(BitSet held, int cacheLockId) {
+        if (held.get(cacheLockId)) {
+            BitSet cacheLock = new BitSet();
+            cacheLock.set(cacheLockId);
+            held.andNot(findFreeLocks.apply(cacheLock));
         }
-        return held.get(cache);
+        return held.get(cacheLockId);
     }
 
-    private boolean fits(BitSet wanted, BitSet held, BitSet chosen) {
-        int room = MOST - chosen.cardinality() - wanted.cardinality();
-        if (room >= 0 && held.cardinality() > room) {
-            held.andNot(free.apply(held));
+    private boolean fits(BitSet keyLocks, BitSet held, BitSet chosen) {
+        int remaining = MAX_KEY_LOCKS - chosen.cardinality() - keyLocks.cardinality();
+        if (remaining >= 0 && held.cardinality() > remaining) {
+            held.andNot(findFreeLocks.apply(held));
         }
-        return held.cardinality() <= room;
+        return held.cardinality() <= remaining;
     }
 }

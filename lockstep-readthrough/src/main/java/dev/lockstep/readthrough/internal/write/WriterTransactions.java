@@ -2,13 +2,13 @@ package dev.lockstep.readthrough.internal.write;
 
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.jdbc.IsolationChecks;
-import dev.lockstep.readthrough.internal.jdbc.Locks;
 import dev.lockstep.readthrough.internal.jdbc.Sql;
 import dev.lockstep.readthrough.internal.jdbc.SqlErrors;
-import dev.lockstep.readthrough.internal.protocol.KnownGate;
-import dev.lockstep.readthrough.internal.redis.Cell;
+import dev.lockstep.readthrough.internal.jdbc.WriterLocks;
+import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
@@ -16,96 +16,99 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 
 /**
- * What the cache does on a writer's own connection: it takes the locks, checks that they are in the right place, and reads the gate.
+ * The statements that the cache runs inside an application's write transaction. It takes the locks that stop readers from caching the
+ * changed keys, verifies that they are on the primary, and reads the gate (the row that records which Redis entries are valid).
  *
  * <p>A writer holds a connection of the application's pool, so it never waits for another one.
  */
 public final class WriterTransactions {
 
     private final DatabaseGate gate;
-    private final Database database;
-    private final LongSupplier clock;
-    private final LockBudget budget;
-    private final String state;
-    /** In PostgreSQL: whether the current role may run {@link #readWithin}. A refusal would end the writer's transaction. */
-    private final String mayRead;
+    private final Dialect dialect;
+    private final LongSupplier nanoClock;
+    private final LockBudget lockBudget;
+    private final String gateQuery;
+    /** In PostgreSQL: whether the current role may run {@link #readGateInTransaction}. A refusal would end the writer's transaction. */
+    private final String canReadGateExpression;
 
-    public WriterTransactions(DatabaseGate gate, LongSupplier clock) {
+    public WriterTransactions(DatabaseGate gate, LongSupplier nanoClock) {
         this.gate = gate;
-        this.clock = clock;
-        database = gate.database();
-        budget = new LockBudget(gate::free);
-        state = "select concat(version, ' ', state) from " + database.table(gate.schema(), "lockstep_gate")
+        this.nanoClock = nanoClock;
+        dialect = gate.dialect();
+        lockBudget = new LockBudget(gate::freeLocks);
+        gateQuery = "select concat(version, ' ', state) from " + dialect.qualifiedTable(gate.schema(), "lockstep_gate")
                 + " where id = 1 and state <> ''";
-        mayRead =
+        canReadGateExpression =
                 "exists (select 1 from pg_class c, pg_namespace n where n.oid = relnamespace and relname = 'lockstep_gate'"
                         + " and nspname = '" + gate.schema().replace("'", "''") + "'"
                         + " and has_table_privilege(c.oid, 'select') and has_schema_privilege(n.oid, 'usage')"
-                        + " and (" + Database.READ_COMMITTED + " or has_table_privilege(c.oid, 'update')))";
+                        + " and (" + Dialect.READ_COMMITTED + " or has_table_privilege(c.oid, 'update')))";
     }
 
     public DatabaseGate gate() {
         return gate;
     }
 
-    LockBudget budget() {
-        return budget;
+    LockBudget lockBudget() {
+        return lockBudget;
     }
 
     /**
-     * Takes the locks.
+     * Takes the locks of these keys until the transaction ends.
      *
-     * @param changed by the locks of their caches
-     * @param unwritten runs if the transaction has written nothing so far
+     * @param onNoWrites runs if the transaction has written nothing so far
      */
-    void hold(Connection transaction, Map<Integer, List<Cell>> changed, Runnable unwritten) throws SQLException {
-        gate.mustBeOpen();
-        Locks.Held held = gate.locks().hold(transaction, budget.choose(Sql.borrowed(transaction), changed));
-        gate.mustBeAt(held.server());
-        if (held.hasWrittenNothing()) {
-            unwritten.run();
+    void acquireLocks(Connection transaction, Map<Integer, List<RedisKey>> keysByCacheLock, Runnable onNoWrites)
+            throws SQLException {
+        gate.requireNotShutDown();
+        WriterLocks.Acquisition acquisition = gate.locks()
+                .acquire(transaction, lockBudget.chooseLocks(Sql.pooledConnection(transaction), keysByCacheLock));
+        gate.requirePrimary(acquisition.server());
+        if (acquisition.hasWrittenNothing()) {
+            onNoWrites.run();
         }
     }
 
     /**
-     * What the gate says now: by the cache's own connection, or by the writer's while that one is missing. The writer's comes second,
-     * since each of its transactions may have another role, with no right on the gate.
+     * Reads the gate on the cache's dedicated connection, or on the writer's if that fails. The writer's is only the fallback, since each
+     * transaction may run under a role without privileges on the table.
      */
-    KnownGate read(Connection transaction) throws SQLException {
+    GateSnapshot readGate(Connection transaction) throws SQLException {
         try {
-            return gate.fresh();
-        } catch (SQLException lost) {
-            gate.mustBeOpen();
-            if (database == Database.POSTGRESQL && !Sql.is(transaction, mayRead)) {
-                throw lost;
+            return gate.readFresh();
+        } catch (SQLException failure) {
+            gate.requireNotShutDown();
+            if (dialect == Dialect.POSTGRESQL && !Sql.queryBoolean(transaction, canReadGateExpression)) {
+                throw failure;
             }
-            long asked = clock.getAsLong();
-            String text = readWithin(transaction);
+            long queriedAtNanos = nanoClock.getAsLong();
+            String text = readGateInTransaction(transaction);
             if (text.isEmpty()) {
-                throw lost;
+                throw failure;
             }
-            return heard(text, asked);
+            return toSnapshot(text, queriedAtNanos);
         }
     }
 
-    private KnownGate heard(String row, long asked) throws DatabaseException {
+    private GateSnapshot toSnapshot(String row, long queriedAtNanos) throws DatabaseException {
         int space = row.indexOf(' ');
-        return gate.heard(Long.parseLong(row.substring(0, space)), row.substring(space + 1), asked);
+        return gate.updateWriterSnapshot(
+                Long.parseLong(row.substring(0, space)), row.substring(space + 1), queriedAtNanos);
     }
 
-    private String readWithin(Connection transaction) throws SQLException {
+    private String readGateInTransaction(Connection transaction) throws SQLException {
         // Only a locking read looks past a snapshot. It keeps the gate from being changed until the commit.
-        String lock = IsolationChecks.isNewest(transaction)
+        String lockClause = IsolationChecks.readsLatestCommitted(transaction)
                 ? ""
-                : switch (database) {
+                : switch (dialect) {
                     case POSTGRESQL -> " for share";
                     case MYSQL, MARIADB -> " lock in share mode";
                     case H2 -> " for update";
                 };
         try {
-            return Sql.text(transaction, state + lock);
+            return Sql.queryString(transaction, gateQuery + lockClause);
         } catch (SQLException e) {
-            throw SqlErrors.explained(database, e);
+            throw SqlErrors.translate(dialect, e);
         }
     }
 }

@@ -53,9 +53,9 @@ class KeyTextTest {
                     assertThat(KeyText.of(one).name())
                             .isEqualTo(one.toString())
                             .isEqualTo(KeyText.of(other).name());
-                    assertThat(KeyText.of(one).stamp())
+                    assertThat(KeyText.of(one).fingerprint())
                             .as("%s", one)
-                            .isNotEqualTo(KeyText.of(other).stamp());
+                            .isNotEqualTo(KeyText.of(other).fingerprint());
                 });
     }
 
@@ -73,9 +73,9 @@ class KeyTextTest {
 
     @Test
     void aKeyIsRenamedOnlyIfTheFirstReleaseCouldNameIt() {
-        assertThat(KeyText.of(new BigDecimal("1.50")).renamed()).isTrue();
+        assertThat(KeyText.of(new BigDecimal("1.50")).isNormalized()).isTrue();
         assertThat(KeyText.of(new BigDecimal("150"))).isEqualTo(KeyText.of(150));
-        assertThat(KeyText.of(new Key(1, new byte[] {1})).renamed()).isFalse();
+        assertThat(KeyText.of(new Key(1, new byte[] {1})).isNormalized()).isFalse();
     }
 
     @Test

@@ -15,38 +15,40 @@ class PayloadTest {
     @ParameterizedTest
     @ValueSource(strings = {"red", "", "@x:y=z-1", "-", "="})
     void aValueStaysTheSameWhateverStandsBeforeIt(String value) {
-        String plain = Payload.of(value, TEXT);
-        String due = Payload.due(plain, 1_800_000_000_000L);
-        String marked = Payload.marked(due, 1_800_000_000_500L, "b7");
-        assertThat(Payload.value(plain, TEXT)).isEqualTo(value);
-        assertThat(Payload.value(due, TEXT)).isEqualTo(value);
-        assertThat(Payload.value(marked, TEXT)).isEqualTo(value);
-        assertThat(Payload.dueAt(plain)).isEqualTo(Long.MAX_VALUE);
-        assertThat(Payload.dueAt(due)).isEqualTo(1_800_000_000_000L);
-        assertThat(Payload.dueAt(marked)).isEqualTo(1_800_000_000_500L);
-        assertThat(Payload.due(marked, 1_800_000_000_000L)).isEqualTo(due);
+        String plain = Payload.encode(value, TEXT);
+        String due = Payload.withRefreshTime(plain, 1_800_000_000_000L);
+        String marked = Payload.withRefreshId(due, 1_800_000_000_500L, "b7");
+        assertThat(Payload.decode(plain, TEXT)).isEqualTo(value);
+        assertThat(Payload.decode(due, TEXT)).isEqualTo(value);
+        assertThat(Payload.decode(marked, TEXT)).isEqualTo(value);
+        assertThat(Payload.refreshAtMillis(plain)).isEqualTo(Long.MAX_VALUE);
+        assertThat(Payload.refreshAtMillis(due)).isEqualTo(1_800_000_000_000L);
+        assertThat(Payload.refreshAtMillis(marked)).isEqualTo(1_800_000_000_500L);
+        assertThat(Payload.withRefreshTime(marked, 1_800_000_000_000L)).isEqualTo(due);
     }
 
     @Test
     void aStampOutlastsARefresh() {
-        String marked = Payload.marked(Payload.due(Payload.stamped("=a~b", "key", "a~b"), 17), 18, "b7");
+        String marked = Payload.withRefreshId(
+                Payload.withRefreshTime(Payload.withFingerprint("=a~b", "key", "a~b"), 17), 18, "b7");
 
-        assertThat(Payload.dueAt(marked)).isEqualTo(18);
-        assertThat(Payload.checked(marked, "key", TEXT)).isEqualTo("a~b");
-        assertThatThrownBy(() -> Payload.checked(marked, "other", TEXT)).hasMessageContaining("another key");
+        assertThat(Payload.refreshAtMillis(marked)).isEqualTo(18);
+        assertThat(Payload.decodeVerified(marked, "key", TEXT)).isEqualTo("a~b");
+        assertThatThrownBy(() -> Payload.decodeVerified(marked, "other", TEXT)).hasMessageContaining("another key");
     }
 
     @Test
     void soDoesTheAbsenceOfOne() {
-        String absent = Payload.of(null, TEXT);
+        String absent = Payload.encode(null, TEXT);
         assertThat(absent).isEqualTo(Payload.ABSENT);
-        assertThat(Payload.value(Payload.marked(absent, 17, "b7"), TEXT)).isNull();
+        assertThat(Payload.decode(Payload.withRefreshId(absent, 17, "b7"), TEXT))
+                .isNull();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "red", "@", "@17", "@17:b7"})
     void whatIsNeitherIsRefused(String payload) {
-        assertThatThrownBy(() -> Payload.value(payload, TEXT)).isInstanceOf(IllegalArgumentException.class);
-        assertThat(Payload.dueAt(payload)).isPositive();
+        assertThatThrownBy(() -> Payload.decode(payload, TEXT)).isInstanceOf(IllegalArgumentException.class);
+        assertThat(Payload.refreshAtMillis(payload)).isPositive();
     }
 }

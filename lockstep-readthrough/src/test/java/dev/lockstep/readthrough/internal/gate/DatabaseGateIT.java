@@ -8,8 +8,8 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.TestDatabase;
+import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.GateState;
-import dev.lockstep.readthrough.internal.protocol.KnownGate;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
@@ -52,9 +52,9 @@ class DatabaseGateIT {
     void theFirstProcessNamesWhatRedisHasAndOthersFindIt() throws Exception {
         try (DatabaseGate one = gate();
                 DatabaseGate other = gate()) {
-            GateState state = one.last();
-            assertThat(state.at(0).history()).isEqualTo("a".repeat(40));
-            assertThat(other.last()).isEqualTo(state);
+            GateState state = one.lastKnownState();
+            assertThat(state.epochAt(0).replicationId()).isEqualTo("a".repeat(40));
+            assertThat(other.lastKnownState()).isEqualTo(state);
         }
     }
 
@@ -62,23 +62,25 @@ class DatabaseGateIT {
     void aPromotedReplicaIsNamedSoonUnderANewNumber() throws Exception {
         try (DatabaseGate one = gate();
                 DatabaseGate other = gate()) {
-            String number = one.last().at(0).number();
+            String number = one.lastKnownState().epochAt(0).epochId();
             redis = redis("b".repeat(40), "a".repeat(40));
-            one.notice();
-            await().until(() -> one.last().at(0).history().equals("b".repeat(40)));
-            await().until(() -> other.last().equals(one.last()));
-            assertThat(one.last().at(0).number()).isNotEqualTo(number);
+            one.pollFaster();
+            await().until(() -> one.lastKnownState().epochAt(0).replicationId().equals("b".repeat(40)));
+            await().until(() -> other.lastKnownState().equals(one.lastKnownState()));
+            assertThat(one.lastKnownState().epochAt(0).epochId()).isNotEqualTo(number);
         }
     }
 
     @Test
     void aClosedGateIsOpenedAgainAndMakesNobodyWaitThen() throws Exception {
         try (DatabaseGate gate = gate()) {
-            KnownGate closed = gate.close(List.of(5));
-            assertThat(closed.gate().at(0).isClosed()).isTrue();
-            assertThat(gate.close(List.of(5)).gate()).as("is closed already").isEqualTo(closed.gate());
-            await().until(() -> !gate.last().at(0).isClosed());
-            assertThat(gate.fresh().since(0)).isEqualTo(closed.since(0));
+            GateSnapshot closed = gate.closeSlots(List.of(5));
+            assertThat(closed.state().epochAt(0).isClosed()).isTrue();
+            assertThat(gate.closeSlots(List.of(5)).state())
+                    .as("is closed already")
+                    .isEqualTo(closed.state());
+            await().until(() -> !gate.lastKnownState().epochAt(0).isClosed());
+            assertThat(gate.readFresh().knownSinceNanos(0)).isEqualTo(closed.knownSinceNanos(0));
         }
     }
 
@@ -91,7 +93,7 @@ class DatabaseGateIT {
             holder.setAutoCommit(false);
             holder.createStatement().execute("select state from lockstep_gate for update");
 
-            assertThatThrownBy(() -> gate.close(List.of(5))).hasMessageContaining("an open transaction holds it");
+            assertThatThrownBy(() -> gate.closeSlots(List.of(5))).hasMessageContaining("an open transaction holds it");
 
             assertThat(log.events())
                     .filteredOn(event -> event.getThreadName().equals(writer))
@@ -105,13 +107,13 @@ class DatabaseGateIT {
         AtomicLong clock = new AtomicLong();
         try (DatabaseGate gate =
                 new DatabaseGate(pool, () -> redis, clock::get, () -> "n" + NUMBER.incrementAndGet())) {
-            String closed = gate.close(List.of(5)).gate().at(0).number();
-            clock.set(KnownGate.LASTS);
+            String closed = gate.closeSlots(List.of(5)).state().epochAt(0).epochId();
+            clock.set(GateSnapshot.VALIDITY_NANOS);
             database.run("update lockstep_gate set version = version + 2, state = replace(state, ':" + closed
                     + ":', ':again:')");
 
-            assertThat(gate.fresh().gate().at(0).number()).isEqualTo("again");
-            assertThat(gate.fresh().since(0)).isEqualTo(KnownGate.LASTS);
+            assertThat(gate.readFresh().state().epochAt(0).epochId()).isEqualTo("again");
+            assertThat(gate.readFresh().knownSinceNanos(0)).isEqualTo(GateSnapshot.VALIDITY_NANOS);
         }
     }
 
@@ -120,23 +122,23 @@ class DatabaseGateIT {
         BitSet locks = BitSet.valueOf(new long[] {0b1101});
         try (DatabaseGate gate = gate();
                 var writer = database.open()) {
-            assertThat(gate.free(locks)).isEqualTo(locks);
+            assertThat(gate.freeLocks(locks)).isEqualTo(locks);
             writer.setAutoCommit(false);
-            gate.locks().hold(writer, BitSet.valueOf(new long[] {0b100}));
-            assertThat(gate.free(locks)).isEqualTo(BitSet.valueOf(new long[] {0b1001}));
+            gate.locks().acquire(writer, BitSet.valueOf(new long[] {0b100}));
+            assertThat(gate.freeLocks(locks)).isEqualTo(BitSet.valueOf(new long[] {0b1001}));
             writer.commit();
-            assertThat(gate.free(locks)).isEqualTo(locks);
+            assertThat(gate.freeLocks(locks)).isEqualTo(locks);
         }
     }
 
     @Test
     void withoutTheDatabaseNothingCounts() throws Exception {
         DatabaseGate gate = gate();
-        assertThat(gate.now()).isNotNull();
+        assertThat(gate.currentState()).isNotNull();
         gate.close();
-        await().until(() -> gate.now() == null);
-        assertThat(gate.free(BitSet.valueOf(new long[] {1})).isEmpty()).isTrue();
-        assertThatThrownBy(gate::fresh).hasMessageContaining("closed");
+        await().until(() -> gate.currentState() == null);
+        assertThat(gate.freeLocks(BitSet.valueOf(new long[] {1})).isEmpty()).isTrue();
+        assertThatThrownBy(gate::readFresh).hasMessageContaining("closed");
         assertThat(pool.getHikariPoolMXBean().getActiveConnections()).isZero();
     }
 

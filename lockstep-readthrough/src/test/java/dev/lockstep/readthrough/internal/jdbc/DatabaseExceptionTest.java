@@ -37,8 +37,8 @@ class DatabaseExceptionTest {
     }
 
     private static void useTheTables(Connection connection) throws SQLException {
-        new Locks(Database.H2, "").mustBeThere(connection);
-        new GateTable(Database.H2).read(connection);
+        new WriterLocks(Dialect.H2, "").verifyTable(connection);
+        new GateTable(Dialect.H2).read(connection);
     }
 
     @ParameterizedTest
@@ -50,8 +50,8 @@ class DatabaseExceptionTest {
         "MYSQL, 42000, 1142, RIGHT_MISSING",
         "MARIADB, HY000, 1290, REPLICA"
     })
-    void theServersCodeDecidesTheReason(Database database, String state, int code, DatabaseException.Reason reason) {
-        assertThat((Throwable) SqlErrors.explained(database, new SQLException("Run the migration", state, code)))
+    void theServersCodeDecidesTheReason(Dialect database, String state, int code, DatabaseException.Reason reason) {
+        assertThat((Throwable) SqlErrors.translate(database, new SQLException("Run the migration", state, code)))
                 .isInstanceOfSatisfying(DatabaseException.class, explained -> {
                     assertThat(explained.reason()).isEqualTo(reason);
                     assertThat(explained.isTableMissing()).isEqualTo(reason == DatabaseException.Reason.TABLE_MISSING);

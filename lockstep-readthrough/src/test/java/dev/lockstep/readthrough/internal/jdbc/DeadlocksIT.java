@@ -37,13 +37,13 @@ class DeadlocksIT {
     private static final long ENOUGH = Long.getLong("lockstep.commits", 2_000);
 
     private final TestDatabase database;
-    private final Locks locks;
+    private final WriterLocks locks;
     private final AtomicLong commits = new AtomicLong();
     private final AtomicLong free = new AtomicLong();
 
     DeadlocksIT(TestDatabase database) {
         this.database = database;
-        locks = new Locks(database.kind, "");
+        locks = new WriterLocks(database.kind, "");
     }
 
     @Test
@@ -78,13 +78,12 @@ class DeadlocksIT {
             while (commits.get() < ENOUGH) {
                 int row = random.nextInt(ROWS - 1);
                 update(update, row);
-                if (database.kind
-                        != Database.H2) { // which has only exclusive locks: they come last there, and together
-                    locks.hold(connection, some(random));
-                    locks.hold(connection, some(random));
+                if (database.kind != Dialect.H2) { // which has only exclusive locks: they come last there, and together
+                    locks.acquire(connection, some(random));
+                    locks.acquire(connection, some(random));
                 }
                 update(update, row + 1 + random.nextInt(ROWS - 1 - row));
-                locks.hold(connection, some(random));
+                locks.acquire(connection, some(random));
                 connection.commit();
                 commits.incrementAndGet();
             }
@@ -101,11 +100,11 @@ class DeadlocksIT {
         try (Connection connection = database.open()) {
             while (commits.get() < ENOUGH) {
                 try {
-                    free.addAndGet(locks.free(connection, some(random)).cardinality());
+                    free.addAndGet(locks.findFree(connection, some(random)).cardinality());
                 } catch (SQLTransactionRollbackException victim) {
                     // MariaDB queues a question for a moment before it skips a lock, and may end it to spare a writer.
                     // To the gate that means that no lock is free.
-                    assertThat(database.kind).as(victim.toString()).isEqualTo(Database.MARIADB);
+                    assertThat(database.kind).as(victim.toString()).isEqualTo(Dialect.MARIADB);
                 }
             }
         }

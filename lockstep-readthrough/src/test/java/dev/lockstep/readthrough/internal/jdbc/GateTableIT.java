@@ -56,15 +56,15 @@ class GateTableIT {
     void itCountsOnceSomebodyHasChangedIt() throws SQLException {
         GateRow first = gate.read(own);
         assertThat(first).isEqualTo(new GateRow(0, "", false));
-        assertThat(gate.change(own, first, "open 17")).isTrue();
+        assertThat(gate.compareAndSet(own, first, "open 17")).isTrue();
         assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
     }
 
     @Test
     void whoSawAnOlderVersionChangesNothing() throws SQLException {
         GateRow first = gate.read(own);
-        gate.change(own, first, "open 17");
-        assertThat(gate.change(own, first, "open 18")).isFalse();
+        gate.compareAndSet(own, first, "open 17");
+        assertThat(gate.compareAndSet(own, first, "open 18")).isFalse();
         assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
     }
 
@@ -92,7 +92,7 @@ class GateTableIT {
         int made = 0;
         try (Connection connection = database.open()) {
             for (GateRow seen; (seen = gate.read(connection)).version() < until; ) {
-                made += gate.change(connection, seen, seen.state() + "x") ? 1 : 0;
+                made += gate.compareAndSet(connection, seen, seen.state() + "x") ? 1 : 0;
             }
         }
         return made;
@@ -101,22 +101,22 @@ class GateTableIT {
     /** A server that has started again, or has taken over, finds another mark. */
     @Test
     void whatTheDatabaseMayHaveForgottenDoesNotCount() throws SQLException {
-        gate.change(own, gate.read(own), "open 17");
+        gate.compareAndSet(own, gate.read(own), "open 17");
         database.run("update lockstep_gate set state = replace(state, 'near9999:', 'near9999:other')");
         GateRow forgotten = gate.read(own);
         assertThat(forgotten).isEqualTo(new GateRow(1, "open 17", false));
-        gate.change(own, forgotten, "open 18");
+        gate.compareAndSet(own, forgotten, "open 18");
         assertThat(gate.read(own)).isEqualTo(new GateRow(2, "open 18", true));
 
         database.run(database.kind.isMysql() ? "update lockstep_gate set state = ''" : "delete from lockstep_alive");
-        assertThat(gate.read(own).counts()).isFalse();
+        assertThat(gate.read(own).isValid()).isFalse();
     }
 
     /** Where the two tables are not read at the same moment: the gate as it was, beside the row that speaks for its next version. */
     @Test
     void aRowThatSpeaksForALaterVersionDoesNotCount() throws SQLException {
         assumeThat(database.kind.isMysql()).as("has only one table").isFalse();
-        gate.change(own, gate.read(own), "open 17");
+        gate.compareAndSet(own, gate.read(own), "open 17");
         database.run("update lockstep_alive set since = 2");
         assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", false));
     }
@@ -124,7 +124,7 @@ class GateTableIT {
     @Test
     void aLongStateIsKeptAsItIs() throws SQLException {
         String state = "0-16383 17 \"'\\ ".repeat(16_000);
-        gate.change(own, gate.read(own), state);
+        gate.compareAndSet(own, gate.read(own), state);
         assertThat(gate.read(own).state()).isEqualTo(state);
     }
 
@@ -137,7 +137,7 @@ class GateTableIT {
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll(
                         "REPEATABLE READ", "may show what was committed when it began", "Expected", "Use");
-        assertThatThrownBy(() -> gate.change(own, seen, "open 17")).isInstanceOf(DatabaseException.class);
+        assertThatThrownBy(() -> gate.compareAndSet(own, seen, "open 17")).isInstanceOf(DatabaseException.class);
     }
 
     @Test
@@ -159,15 +159,15 @@ class GateTableIT {
     void aConnectionForReadingOnlyCannotChangeIt() throws SQLException {
         assumeThat(database.kind)
                 .as("its connections are not read-only one by one")
-                .isNotEqualTo(Database.H2);
+                .isNotEqualTo(Dialect.H2);
         GateRow seen = gate.read(own);
         try (Statement statement = own.createStatement()) {
             statement.execute(
-                    database.kind == Database.POSTGRESQL
+                    database.kind == Dialect.POSTGRESQL
                             ? "set default_transaction_read_only = on"
                             : "set session transaction read only");
         }
-        assertThatThrownBy(() -> gate.change(own, seen, "open 17"))
+        assertThatThrownBy(() -> gate.compareAndSet(own, seen, "open 17"))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll("only reads", "Expected one to the server that accepts the writes", "Connect");
         assertThat(gate.read(own)).isEqualTo(seen);
@@ -177,7 +177,7 @@ class GateTableIT {
     @Test
     void aMissingRightIsNamed() throws SQLException {
         String user = "app" + System.identityHashCode(this);
-        String whom = database.kind == Database.MYSQL || database.kind == Database.MARIADB ? user + "@localhost" : user;
+        String whom = database.kind == Dialect.MYSQL || database.kind == Dialect.MARIADB ? user + "@localhost" : user;
         switch (database.kind) {
             case POSTGRESQL -> database.run("create role " + user + " login");
             case MYSQL, MARIADB -> database.run("create user " + whom, "grant create view on *.* to " + whom);
@@ -192,24 +192,24 @@ class GateTableIT {
                     database.run(line.substring(3).replace("...", whom));
                 }
             }
-            assertThat(gate.change(app, gate.read(app), "open 17")).isTrue();
-            assertThat(gate.read(app).counts()).isTrue();
-            Locks locks = new Locks(database.kind, "");
-            locks.mustBeThere(app);
+            assertThat(gate.compareAndSet(app, gate.read(app), "open 17")).isTrue();
+            assertThat(gate.read(app).isValid()).isTrue();
+            WriterLocks locks = new WriterLocks(database.kind, "");
+            locks.verifyTable(app);
             BitSet some = new BitSet();
             some.set(7);
-            assertThat(locks.free(app, some)).isEqualTo(some);
+            assertThat(locks.findFree(app, some)).isEqualTo(some);
             app.setAutoCommit(false);
-            locks.hold(app, some);
+            locks.acquire(app, some);
             app.rollback();
             app.setAutoCommit(true);
-            if (database.kind == Database.MYSQL) { // the others ask without it
+            if (database.kind == Dialect.MYSQL) { // the others ask without it
                 database.run("revoke update on lockstep_lock from " + whom);
-                assertThatThrownBy(() -> locks.mustBeThere(app))
+                assertThatThrownBy(() -> locks.verifyTable(app))
                         .hasMessageContainingAll("lacks a permission", "Grant them", database.kind.migrationFile());
             }
         } finally {
-            if (database.kind == Database.POSTGRESQL) {
+            if (database.kind == Dialect.POSTGRESQL) {
                 database.run("drop owned by " + user);
             }
             database.run("drop user " + whom);

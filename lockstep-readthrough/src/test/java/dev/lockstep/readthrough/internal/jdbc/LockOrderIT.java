@@ -45,7 +45,7 @@ class LockOrderIT {
     private static final long MOST_FOR_THE_CONTROL = 2_000_000;
 
     private final TestDatabase database;
-    private final Locks locks;
+    private final WriterLocks locks;
 
     /** The version of each writer's row behind each key that it is about to commit, and for which it has deleted the key. */
     private final AtomicLongArray announced = new AtomicLongArray(KEYS * WRITERS);
@@ -55,7 +55,7 @@ class LockOrderIT {
 
     LockOrderIT(TestDatabase database) {
         this.database = database;
-        locks = new Locks(database.kind, "");
+        locks = new WriterLocks(database.kind, "");
     }
 
     @Test
@@ -117,7 +117,7 @@ class LockOrderIT {
                 update.setInt(1, key);
                 update.setInt(2, me); // a row of its own, so that only the lock keeps them apart
                 update.executeUpdate();
-                locks.hold(connection, lock(key));
+                locks.acquire(connection, lock(key));
                 announced.set(key * WRITERS + me, ++mine[key]);
                 connection.commit();
                 if (random.nextInt(4) > 0) {
@@ -139,7 +139,7 @@ class LockOrderIT {
                     before[w] = announced.get(key * WRITERS + w);
                 }
                 boolean old = control && isOlder(load, key, before);
-                if (locks.free(connection, lock(key)).isEmpty()) {
+                if (locks.findFree(connection, lock(key)).isEmpty()) {
                     continue;
                 }
                 free.incrementAndGet();

@@ -29,10 +29,15 @@ class RuleTest {
 
     @Test
     void aNameInAnotherCaseCountsOnlyIfOneFits() {
-        assertThat(Name.of("Order").among(List.of("order", "Order"), true)).isEqualTo("order");
-        assertThat(Name.of("Order").among(List.of("order", "Order"), false)).isEqualTo("Order");
-        assertThat(Name.of("order").among(List.of("Order"), true)).isEqualTo("Order");
-        assertThat(Name.of("\"order\"").among(List.of("Order"), true)).isNull();
-        assertThat(Name.of("order").among(List.of("Order", "ORDER"), false)).isNull();
+        assertThat(SqlIdentifier.parse("Order").resolveAmong(List.of("order", "Order"), true))
+                .isEqualTo("order");
+        assertThat(SqlIdentifier.parse("Order").resolveAmong(List.of("order", "Order"), false))
+                .isEqualTo("Order");
+        assertThat(SqlIdentifier.parse("order").resolveAmong(List.of("Order"), true))
+                .isEqualTo("Order");
+        assertThat(SqlIdentifier.parse("\"order\"").resolveAmong(List.of("Order"), true))
+                .isNull();
+        assertThat(SqlIdentifier.parse("order").resolveAmong(List.of("Order", "ORDER"), false))
+                .isNull();
     }
 }

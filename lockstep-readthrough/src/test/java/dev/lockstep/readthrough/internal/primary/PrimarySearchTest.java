@@ -2,7 +2,7 @@ package dev.lockstep.readthrough.internal.primary;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.readthrough.internal.jdbc.Database;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
@@ -13,14 +13,14 @@ import org.junit.jupiter.api.Test;
 class PrimarySearchTest {
 
     private long now;
-    private final KnownPrimary primary = new WritablePrimary(Database.H2, () -> now);
+    private final PrimaryTracker primary = new WritablePrimaryTracker(Dialect.H2, () -> now);
     private final PrimarySearch.Failures failures = new PrimarySearch.Failures(primary);
 
-    private int discarded(Origin.Kind kind, PrimarySearch.Goal goal, long millisEach) throws SQLException {
+    private int discarded(ReadOrigin.Kind kind, PrimarySearch.Goal goal, long millisEach) throws SQLException {
         PrimarySearch search = new PrimarySearch(failures, goal);
         for (int count = 0; ; count++) {
             try (Connection connection = DriverManager.getConnection("jdbc:h2:mem:")) {
-                if (!search.discards(connection, new Origin(kind, kind.name()))) {
+                if (!search.discardIfWrongServer(connection, new ReadOrigin(kind, kind.name()))) {
                     return count;
                 }
             }
@@ -30,22 +30,22 @@ class PrimarySearchTest {
 
     @Test
     void aSearchEndsAfterTwoSecondsButNotBecauseOfOnePause() throws SQLException {
-        assertThat(discarded(Origin.Kind.FORMER, PrimarySearch.Goal.NO_REPLICA, 50))
+        assertThat(discarded(ReadOrigin.Kind.FORMER_PRIMARY, PrimarySearch.Goal.NO_REPLICA, 50))
                 .isEqualTo(41);
-        assertThat(discarded(Origin.Kind.OTHER, PrimarySearch.Goal.NO_REPLICA, 5_000))
+        assertThat(discarded(ReadOrigin.Kind.OTHER, PrimarySearch.Goal.NO_REPLICA, 5_000))
                 .isEqualTo(16);
     }
 
     @Test
     void aReplicaThatTheApplicationWantsIsSearchedPastOnlyOnce() throws SQLException {
-        primary.judge("the primary", false);
-        for (Origin.Kind kind : new Origin.Kind[] {Origin.Kind.OTHER, Origin.Kind.FORMER}) {
+        primary.classify("the primary", false);
+        for (ReadOrigin.Kind kind : new ReadOrigin.Kind[] {ReadOrigin.Kind.OTHER, ReadOrigin.Kind.FORMER_PRIMARY}) {
             assertThat(discarded(kind, PrimarySearch.Goal.NO_UNWANTED_REPLICA, 50))
                     .isPositive();
         }
-        assertThat(discarded(Origin.Kind.OTHER, PrimarySearch.Goal.NO_UNWANTED_REPLICA, 50))
+        assertThat(discarded(ReadOrigin.Kind.OTHER, PrimarySearch.Goal.NO_UNWANTED_REPLICA, 50))
                 .isZero();
-        assertThat(discarded(Origin.Kind.FORMER, PrimarySearch.Goal.NO_UNWANTED_REPLICA, 50))
+        assertThat(discarded(ReadOrigin.Kind.FORMER_PRIMARY, PrimarySearch.Goal.NO_UNWANTED_REPLICA, 50))
                 .isPositive();
     }
 }

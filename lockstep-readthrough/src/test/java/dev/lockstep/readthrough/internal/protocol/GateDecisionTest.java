@@ -2,7 +2,7 @@ package dev.lockstep.readthrough.internal.protocol;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.readthrough.internal.protocol.GateDecision.SeenShard;
+import dev.lockstep.readthrough.internal.protocol.GateDecision.ObservedShard;
 import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,18 +13,18 @@ class GateDecisionTest {
 
     private static final long AT = Long.MAX_VALUE - 5; // a clock may begin anywhere, and pass its end
     private static final long SOON = AT + 10;
-    private static final long LATER = AT + GateDecision.PATIENCE;
+    private static final long LATER = AT + GateDecision.SETTLE_NANOS;
 
     private static final SlotRange LOWER = new SlotRange(0, 8191);
     private static final SlotRange UPPER = new SlotRange(8192, 16383);
 
-    private static String decided(String gate, long now, SeenShard... sights) {
-        KnownGate belief = KnownGate.first(GateState.parse(gate), 1, AT - 1, AT);
-        return GateDecision.of(belief, List.of(sights), now, "new").text();
+    private static String decided(String gate, long now, ObservedShard... sights) {
+        GateSnapshot belief = GateSnapshot.first(GateState.parse(gate), 1, AT - 1, AT);
+        return GateDecision.nextState(belief, List.of(sights), now, "new").serialize();
     }
 
-    private static SeenShard sight(SlotRange slots, String history, @Nullable String parent) {
-        return new SeenShard(slots, history, parent);
+    private static ObservedShard sight(SlotRange slots, String history, @Nullable String parent) {
+        return new ObservedShard(slots, history, parent);
     }
 
     @Test
@@ -65,11 +65,11 @@ class GateDecisionTest {
 
     @Test
     void beginsAnewBeforeTheTextGetsTooLong() {
-        List<GateState.Statement> statements = new ArrayList<>();
-        for (int i = 0; i < GateDecision.MOST_STATEMENTS; i++) {
-            statements.add(new GateState.Statement(2 * i, "n" + i, "aa"));
+        List<GateState.SlotEpoch> statements = new ArrayList<>();
+        for (int i = 0; i < GateDecision.MAX_SLOT_RANGES; i++) {
+            statements.add(new GateState.SlotEpoch(2 * i, "n" + i, "aa"));
         }
-        String gate = new GateState(statements).text();
+        String gate = new GateState(statements).serialize();
         assertThat(decided(gate, LATER, sight(new SlotRange(1, 1), "bb", null)))
                 .isEqualTo("0:new:aa 1:new:bb 2:new:aa");
     }
@@ -77,9 +77,10 @@ class GateDecisionTest {
     @Test
     void closesAllThatAPrimaryHasWhoIsAway() {
         GateState gate = GateState.parse("0:n1:aa 100:n2:bb 200:n3:aa 300:n4:");
-        assertThat(GateDecision.away(gate, List.of(5), "new").text()).isEqualTo("0:new: 100:n2:bb 200:new: 300:n4:");
-        assertThat(GateDecision.away(gate, List.of(400), "new")).isEqualTo(gate);
-        assertThat(GateDecision.away(GateState.NEW, List.of(LOWER.first()), "new"))
-                .isEqualTo(GateState.NEW);
+        assertThat(GateDecision.closeSlots(gate, List.of(5), "new").serialize())
+                .isEqualTo("0:new: 100:n2:bb 200:new: 300:n4:");
+        assertThat(GateDecision.closeSlots(gate, List.of(400), "new")).isEqualTo(gate);
+        assertThat(GateDecision.closeSlots(GateState.INITIAL, List.of(LOWER.first()), "new"))
+                .isEqualTo(GateState.INITIAL);
     }
 }

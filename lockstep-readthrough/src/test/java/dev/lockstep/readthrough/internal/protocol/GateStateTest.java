@@ -14,29 +14,32 @@ class GateStateTest {
 
     @Test
     void keepsItsText() {
-        assertThat(THREE.text()).isEqualTo("0:n1:aa 5461:n2:bb 10923:n3:");
-        assertThat(GateState.parse("")).isEqualTo(GateState.NEW);
-        assertThat(GateState.parse(GateState.NEW.text())).isEqualTo(GateState.NEW);
+        assertThat(THREE.serialize()).isEqualTo("0:n1:aa 5461:n2:bb 10923:n3:");
+        assertThat(GateState.parse("")).isEqualTo(GateState.INITIAL);
+        assertThat(GateState.parse(GateState.INITIAL.serialize())).isEqualTo(GateState.INITIAL);
     }
 
     @Test
     void saysOneThingOfEachSlot() {
-        assertThat(THREE.at(0).names("aa")).isTrue();
-        assertThat(THREE.at(5460).number()).isEqualTo("n1");
-        assertThat(THREE.at(5461).number()).isEqualTo("n2");
-        assertThat(THREE.at(16383).isClosed()).isTrue();
-        assertThat(THREE.at(16383).names("")).as("a history that is not known").isFalse();
+        assertThat(THREE.epochAt(0).hasReplicationId("aa")).isTrue();
+        assertThat(THREE.epochAt(5460).epochId()).isEqualTo("n1");
+        assertThat(THREE.epochAt(5461).epochId()).isEqualTo("n2");
+        assertThat(THREE.epochAt(16383).isClosed()).isTrue();
+        assertThat(THREE.epochAt(16383).hasReplicationId(""))
+                .as("a history that is not known")
+                .isFalse();
     }
 
     @Test
     void changesSomeSlotsAndNoOthers() {
-        assertThat(THREE.named(new SlotRange(100, 6000), "cc", "n4").text())
+        assertThat(THREE.withReplicationId(new SlotRange(100, 6000), "cc", "n4").serialize())
                 .isEqualTo("0:n1:aa 100:n4:cc 6001:n2:bb 10923:n3:");
-        assertThat(THREE.named(new SlotRange(16383, 16383), "cc", "n4").text())
+        assertThat(THREE.withReplicationId(new SlotRange(16383, 16383), "cc", "n4")
+                        .serialize())
                 .isEqualTo("0:n1:aa 5461:n2:bb 10923:n3: 16383:n4:cc");
-        assertThat(THREE.named(SlotRange.ALL, "", "n4").text()).isEqualTo("0:n4:");
-        assertThat(THREE.renewed("n4").text()).isEqualTo("0:n4:aa 5461:n4:bb 10923:n4:");
-        assertThat(Gates.continued(THREE, "aa", "dd").text()).isEqualTo("0:n1:dd 5461:n2:bb 10923:n3:");
+        assertThat(THREE.withReplicationId(SlotRange.ALL, "", "n4").serialize()).isEqualTo("0:n4:");
+        assertThat(THREE.withNewEpoch("n4").serialize()).isEqualTo("0:n4:aa 5461:n4:bb 10923:n4:");
+        assertThat(Gates.continued(THREE, "aa", "dd").serialize()).isEqualTo("0:n1:dd 5461:n2:bb 10923:n3:");
     }
 
     @ParameterizedTest

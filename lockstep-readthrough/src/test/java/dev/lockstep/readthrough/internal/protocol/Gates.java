@@ -5,7 +5,7 @@ import static dev.lockstep.readthrough.internal.protocol.World.KEY;
 import static dev.lockstep.readthrough.internal.protocol.World.OTHER;
 
 import dev.lockstep.readthrough.internal.protocol.Exploration.Steps;
-import dev.lockstep.readthrough.internal.protocol.GateDecision.SeenShard;
+import dev.lockstep.readthrough.internal.protocol.GateDecision.ObservedShard;
 import dev.lockstep.readthrough.internal.protocol.Scope.Trouble;
 import dev.lockstep.readthrough.internal.protocol.World.Node;
 import dev.lockstep.readthrough.internal.protocol.World.Shard;
@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /** Drives {@link GateDecision}, and knows what is believed of the gate. */
-record Gates(Scope scope, Map<GateState, KnownGate> beliefs) {
+record Gates(Scope scope, Map<GateState, GateSnapshot> beliefs) {
 
     private static final long LONG_AFTER = 1L << 60;
 
@@ -32,14 +32,14 @@ record Gates(Scope scope, Map<GateState, KnownGate> beliefs) {
     }
 
     /** Time is the number of changes: a writer waits until no process trusts an older gate. */
-    KnownGate belief(GateState gate) {
+    GateSnapshot belief(GateState gate) {
         return beliefs.computeIfAbsent(gate, any -> {
-            Map<String, Long> since = any.statements().stream()
-                    .map(GateState.Statement::number)
+            Map<String, Long> since = any.epochs().stream()
+                    .map(GateState.SlotEpoch::epochId)
                     .distinct()
                     .collect(
                             Collectors.toMap(number -> number, number -> Long.valueOf(number.replaceFirst(".*X", ""))));
-            return new KnownGate(any, 0, 0, since);
+            return new GateSnapshot(any, 0, 0, since);
         });
     }
 
@@ -62,26 +62,32 @@ record Gates(Scope scope, Map<GateState, KnownGate> beliefs) {
         }
     }
 
-    /** KnownGate.after makes no writer wait for a gate that was closed before: its number says since when. */
+    /** GateSnapshot.updatedWith makes no writer wait for a gate that was closed before: its number says since when. */
     private String closedSince(GateState gate, SlotRange slots) {
-        boolean closed = gate.within(slots).stream().allMatch(GateState.Statement::isClosed);
-        return closed && !gate.equals(GateState.NEW) ? "X" + belief(gate).since(slots.first()) : "";
+        boolean closed = gate.epochsOverlapping(slots).stream().allMatch(GateState.SlotEpoch::isClosed);
+        return closed && !gate.equals(GateState.INITIAL) ? "X" + belief(gate).knownSinceNanos(slots.first()) : "";
     }
 
     /** After a switchover that lost nothing, the values of one history stay valid in the next one. */
     static GateState continued(GateState gate, String history, String next) {
-        return gate.changed(
+        return gate.mapSlots(
                 SlotRange.ALL,
-                old -> old.names(history) ? new GateState.Statement(old.from(), old.number(), next) : old);
+                old -> old.hasReplicationId(history)
+                        ? new GateState.SlotEpoch(old.firstSlot(), old.epochId(), next)
+                        : old);
     }
 
     private void names(World world, SlotRange slots, Node node, Steps<World> steps) {
         GateState gate = world.gate();
-        SeenShard sight = new SeenShard(slots, node.history(), null);
+        ObservedShard sight = new ObservedShard(slots, node.history(), null);
         String number = number(node.history(), world.version() + 1) + closedSince(gate, slots);
-        GateState next = GateDecision.of(belief(gate), List.of(sight), LONG_AFTER, number);
+        GateState next = GateDecision.nextState(belief(gate), List.of(sight), LONG_AFTER, number);
         if (!next.equals(gate)) {
-            steps.to(world.withGate(next), "somebody names history %s in the gate: %s", node.history(), next.text());
+            steps.to(
+                    world.withGate(next),
+                    "somebody names history %s in the gate: %s",
+                    node.history(),
+                    next.serialize());
         }
         if (node.planned() != null) {
             GateState continued = continued(gate, node.planned(), node.history());
@@ -90,7 +96,7 @@ record Gates(Scope scope, Map<GateState, KnownGate> beliefs) {
                         world.withGate(continued),
                         "history %s continues in the gate: %s",
                         node.history(),
-                        continued.text());
+                        continued.serialize());
             }
         }
     }

@@ -4,7 +4,7 @@ import static dev.lockstep.readthrough.internal.protocol.World.CACHE;
 import static dev.lockstep.readthrough.internal.protocol.World.KEY;
 import static dev.lockstep.readthrough.internal.protocol.World.OTHER;
 
-import dev.lockstep.readthrough.internal.format.Entry;
+import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.readthrough.internal.protocol.Exploration.Invariant;
 import dev.lockstep.readthrough.internal.protocol.Exploration.Steps;
 import dev.lockstep.readthrough.internal.protocol.Scope.Trouble;
@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Everything that may happen to the protocol: drives {@link Reading}, {@link Writing} and {@link GateDecision} as the product does,
+ * Everything that may happen to the protocol: drives {@link ReadState}, {@link InvalidationState} and {@link GateDecision} as the product does,
  * in every order, on a database and servers that are only thought of.
  *
  * <p>A process is not modelled. A read or write may begin with any gate that some process could still trust, and a command may
@@ -50,20 +50,21 @@ final class Model implements Exploration.Model<World> {
     public World start() {
         boolean clearing = scope.has(Trouble.CLEARING);
         boolean twoKeys = scope.has(Trouble.TWO_KEYS);
-        String value = Entry.value(gates.number("A0", 0), clearing ? "a" : "G", "=0");
+        String value = EntryFormat.encodeValue(gates.number("A0", 0), clearing ? "a" : "G", "=0");
         List<Shard> shards = new ArrayList<>();
         shards.add(shard("A0", List.of(value, twoKeys ? value : "", "")));
-        GateState gate = GateState.NEW.named(SlotRange.ALL, "A0", gates.number("A0", 0));
+        GateState gate = GateState.INITIAL.withReplicationId(SlotRange.ALL, "A0", gates.number("A0", 0));
         if (clearing) {
-            shards.add(shard("B0", List.of("", "", Entry.name("0", "a"))));
-            gate = gate.named(new SlotRange(CACHE, CACHE), "B0", "0");
+            shards.add(shard("B0", List.of("", "", EntryFormat.encodeGeneration("0", "a"))));
+            gate = gate.withReplicationId(new SlotRange(CACHE, CACHE), "B0", "0");
         } else if (scope.has(Trouble.MOVES)) {
             shards.add(shard("B0", List.of("", "", "")));
         }
         List<Writer> writers = new ArrayList<>();
         for (int i = 0; i < scope.writers(); i++) {
             boolean clears = clearing && i == 0;
-            Writing writing = Writing.of(clears ? Set.of(CACHE) : twoKeys ? Set.of(KEY, OTHER) : Set.of(KEY));
+            InvalidationState writing =
+                    InvalidationState.start(clears ? Set.of(CACHE) : twoKeys ? Set.of(KEY, OTHER) : Set.of(KEY));
             writers.add(new Writer(writing, clears, false, Map.of(), null, Set.of()));
         }
         int moves = scope.has(Trouble.MOVES) ? 2 : 0;

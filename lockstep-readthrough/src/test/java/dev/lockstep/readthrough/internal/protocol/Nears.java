@@ -3,7 +3,7 @@ package dev.lockstep.readthrough.internal.protocol;
 import static dev.lockstep.readthrough.internal.protocol.World.CACHE;
 import static dev.lockstep.readthrough.internal.protocol.World.KEY;
 
-import dev.lockstep.readthrough.internal.format.Entry;
+import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.readthrough.internal.protocol.Exploration.Invariant;
 import dev.lockstep.readthrough.internal.protocol.Exploration.Steps;
 import dev.lockstep.readthrough.internal.protocol.Scope.Trouble;
@@ -45,19 +45,22 @@ record Nears(Scope scope, Writers writers) {
     }
 
     private void show(World world, GateState gate, Steps<World> steps) {
-        Reading reading = Reading.of(gate, KEY, CACHE, "Z");
-        if (reading.next() != Reading.Step.LOOK) {
+        ReadState reading = ReadState.start(gate, KEY, CACHE, "Z");
+        if (reading.nextStep() != ReadState.Step.GET_OR_CLAIM) {
             return;
         }
         Node atKey = world.shards().get(world.owner()).near();
-        SeenEntry key = seen(atKey, KEY, reading.key().history());
-        SeenEntry cache = scope.has(Trouble.CLEARING)
-                ? seen(world.shards().get(1).near(), CACHE, reading.cache().history())
-                : new SeenEntry(
-                        Entry.name(reading.cache().number(), "G"),
-                        reading.cache().history());
-        Reading told = reading.after(key, cache);
-        if (told.next() != Reading.Step.SHOW) {
+        EntryReply key = seen(atKey, KEY, reading.keyEpoch().replicationId());
+        EntryReply cache = scope.has(Trouble.CLEARING)
+                ? seen(
+                        world.shards().get(1).near(),
+                        CACHE,
+                        reading.generationEpoch().replicationId())
+                : new EntryReply(
+                        EntryFormat.encodeGeneration(reading.generationEpoch().epochId(), "G"),
+                        reading.generationEpoch().replicationId());
+        ReadState told = reading.afterGetOrClaim(key, cache);
+        if (told.nextStep() != ReadState.Step.HIT) {
             return;
         }
         int value = Readers.valueIn(String.valueOf(told.payload()));
@@ -73,9 +76,9 @@ record Nears(Scope scope, Writers writers) {
         }
     }
 
-    private SeenEntry seen(Node near, int cell, String named) {
+    private EntryReply seen(Node near, int cell, String named) {
         String text = near.texts().get(cell);
         String history = scope.has(Mistake.KEEPS_NEAR_OF_ANY_HISTORY) ? named : near.history();
-        return new SeenEntry(text.isEmpty() ? null : text, history);
+        return new EntryReply(text.isEmpty() ? null : text, history);
     }
 }

@@ -3,7 +3,7 @@ package dev.lockstep.readthrough.internal.protocol;
 import static dev.lockstep.readthrough.internal.protocol.World.CACHE;
 import static dev.lockstep.readthrough.internal.protocol.World.KEY;
 
-import dev.lockstep.readthrough.internal.format.Entry;
+import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.readthrough.internal.protocol.Exploration.Invariant;
 import dev.lockstep.readthrough.internal.protocol.Exploration.Steps;
 import dev.lockstep.readthrough.internal.protocol.Scope.Trouble;
@@ -13,11 +13,11 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Drives {@link Reading}, and checks what it shows. */
+/** Drives {@link ReadState}, and checks what it shows. */
 record Readers(Scope scope) {
 
     /** For traces. */
-    private record Found(SeenEntry seen) {
+    private record Found(EntryReply seen) {
         @Override
         public String toString() {
             return seen.text() == null ? "nothing" : seen.text();
@@ -37,8 +37,8 @@ record Readers(Scope scope) {
                 scope.has(Trouble.SLOW_COMMANDS) || scope.has(Trouble.CLEARING) || scope.has(Mistake.ASKS_BEFORE_CLAIM);
         String id = world.unusedLetter();
         for (GateState gate : new LinkedHashSet<>(world.gates())) {
-            Reading reading = Reading.of(gate, KEY, CACHE, id);
-            if (reading.next() != Reading.Step.LOOK) {
+            ReadState reading = ReadState.start(gate, KEY, CACHE, id);
+            if (reading.nextStep() != ReadState.Step.GET_OR_CLAIM) {
                 continue;
             }
             Reader reader = new Reader(reading, null, null, world.committed(), false);
@@ -47,17 +47,17 @@ record Readers(Scope scope) {
             }
             for (Place place : Place.of(world, KEY)) {
                 String text = place.in(world).texts().get(KEY);
-                SeenEntry key = seen(text, place.in(world).history());
-                for (SeenEntry cache : lookAtCache(world, reading)) {
-                    Reading next = reading.after(key, cache);
-                    if (next.next() == Reading.Step.SHOW) {
+                EntryReply key = seen(text, place.in(world).history());
+                for (EntryReply cache : lookAtCache(world, reading)) {
+                    ReadState next = reading.afterGetOrClaim(key, cache);
+                    if (next.nextStep() == ReadState.Step.HIT) {
                         shown(world, reader, next, place, steps);
                         if (scope.has(Trouble.REFRESHES) && !inParts && hasRoom) {
                             World shown = world.withReaders(World.with(world.readers(), refresher(next)));
                             steps.to(shown, "reader %s is shown a value, and may refresh it", id);
                         }
                     } else if (!inParts && hasRoom) {
-                        World claimed = text.isEmpty() ? place.put(world, KEY, reading.text()) : world;
+                        World claimed = text.isEmpty() ? place.put(world, KEY, reading.newEntry()) : world;
                         World begun = claimed.withReaders(World.with(claimed.readers(), reader.with(next)));
                         goOn(
                                 begun,
@@ -73,22 +73,24 @@ record Readers(Scope scope) {
         }
     }
 
-    private static SeenEntry seen(String text, String history) {
-        return new SeenEntry(text.isEmpty() ? null : text, history);
+    private static EntryReply seen(String text, String history) {
+        return new EntryReply(text.isEmpty() ? null : text, history);
     }
 
     /** What a reader may go by. But for when caches are cleared, their name is always there. */
-    private Set<SeenEntry> lookAtCache(World world, Reading reading) {
+    private Set<EntryReply> lookAtCache(World world, ReadState reading) {
         if (!scope.has(Trouble.CLEARING)) {
-            return Set.of(new SeenEntry(
-                    Entry.name(reading.cache().number(), "G"), reading.cache().history()));
+            return Set.of(new EntryReply(
+                    EntryFormat.encodeGeneration(reading.generationEpoch().epochId(), "G"),
+                    reading.generationEpoch().replicationId()));
         }
         Node node = world.primary(1);
         String text = node.texts().get(CACHE);
         if (scope.has(Mistake.NAME_WITHOUT_NUMBER) && !text.isEmpty()) {
-            text = Entry.name(reading.cache().number(), text.substring(text.indexOf(':') + 1));
+            text = EntryFormat.encodeGeneration(
+                    reading.generationEpoch().epochId(), text.substring(text.indexOf(':') + 1));
         }
-        Set<SeenEntry> all = new LinkedHashSet<>(Set.of(seen(text, node.history())));
+        Set<EntryReply> all = new LinkedHashSet<>(Set.of(seen(text, node.history())));
         Node remembered = world.shards().get(1).near();
         if (scope.has(Trouble.REMEMBERED_NAMES)
                 && remembered != null
@@ -99,9 +101,9 @@ record Readers(Scope scope) {
     }
 
     /** The invariants, at a read that ends with a value from the cache. */
-    private void shown(World world, Reader reader, Reading reading, Place place, Steps<World> steps) {
+    private void shown(World world, Reader reader, ReadState reading, Place place, Steps<World> steps) {
         int value = valueIn(String.valueOf(reading.payload()));
-        boolean newest = reading.key().equals(world.gate().at(KEY)) && !place.isDeposed();
+        boolean newest = reading.keyEpoch().equals(world.gate().epochAt(KEY)) && !place.isDeposed();
         if (value > world.committed()) {
             steps.broken(Invariant.U, "a reader is shown %s, which is not committed", value);
         }
@@ -116,7 +118,7 @@ record Readers(Scope scope) {
             }
             boolean atRest = world.writers().isEmpty()
                     && world.readers().stream()
-                            .allMatch(other -> other.reading().id().equals(reading.id()));
+                            .allMatch(other -> other.reading().readId().equals(reading.readId()));
             if (newest && atRest) {
                 steps.broken(Invariant.E, what, details);
             }
@@ -129,20 +131,20 @@ record Readers(Scope scope) {
 
     private void reader(World world, int i, Steps<World> steps) {
         Reader reader = world.readers().get(i);
-        Reading reading = reader.reading();
-        String id = reading.id();
+        ReadState reading = reader.reading();
+        String id = reading.readId();
         steps.to(without(world, i), "reader %s dies", id);
-        switch (reading.next()) {
-            case LOOK -> look(world, i, steps);
-            case NAME -> replace(world, i, CACHE, steps);
-            case TAKE_OVER, FILL -> replace(world, i, KEY, steps);
-            case SHOW -> mark(world, i, steps);
-            case ASK -> {
+        switch (reading.nextStep()) {
+            case GET_OR_CLAIM -> look(world, i, steps);
+            case CREATE_GENERATION -> replace(world, i, CACHE, steps);
+            case CLAIM_INVALID_ENTRY, FILL -> replace(world, i, KEY, steps);
+            case HIT -> mark(world, i, steps);
+            case CHECK_LOCKS -> {
                 boolean free = scope.has(Mistake.DOES_NOT_ASK) || scope.has(Mistake.ASKS_AFTER_LOAD) || isFree(world);
                 told(
                         world,
                         i,
-                        reading.after(free),
+                        reading.afterLockCheck(free),
                         steps,
                         "reader %s finds the locks " + (free ? "free" : "taken"),
                         id);
@@ -151,7 +153,7 @@ record Readers(Scope scope) {
                 int value = scope.has(Mistake.FILLS_FROM_OLD_SNAPSHOT)
                         ? reader.began()
                         : scope.has(Mistake.FILLS_OWN_CHANGES) ? world.committed() + 1 : world.committed();
-                told(world, i, reading.after("=" + value), steps, "reader %s loads %s", id, value);
+                told(world, i, reading.afterLoad("=" + value), steps, "reader %s loads %s", id, value);
             }
             default -> throw new IllegalStateException("Nothing is left to do: " + reading);
         }
@@ -166,25 +168,25 @@ record Readers(Scope scope) {
     /** Looks at the key and at the name of the cache, in any order. */
     private void look(World world, int i, Steps<World> steps) {
         Reader reader = world.readers().get(i);
-        Reading reading = reader.reading();
+        ReadState reading = reader.reading();
         boolean early = scope.has(Mistake.ASKS_BEFORE_CLAIM)
                 || (scope.has(Mistake.LOOKS_FOR_NAME_LAST) && reader.key() != null);
         if (early && !reader.asked()) {
             if (isFree(world)) {
-                steps.to(with(world, i, reader.asks()), "reader %s finds the locks free", reading.id());
+                steps.to(with(world, i, reader.asks()), "reader %s finds the locks free", reading.readId());
             }
             return;
         }
         if (reader.key() == null) {
             for (Place place : Place.of(world, KEY)) {
                 String text = place.in(world).texts().get(KEY);
-                SeenEntry seen = seen(text, place.in(world).history());
-                World claimed = text.isEmpty() ? place.put(world, KEY, reading.text()) : world;
+                EntryReply seen = seen(text, place.in(world).history());
+                World claimed = text.isEmpty() ? place.put(world, KEY, reading.newEntry()) : world;
                 looked(claimed, i, seen, reader.cache(), place, steps, "reader %s finds %s at the key, %s");
             }
         }
         if (reader.cache() == null && !(scope.has(Mistake.LOOKS_FOR_NAME_LAST) && reader.key() == null)) {
-            for (SeenEntry seen : lookAtCache(world, reading)) {
+            for (EntryReply seen : lookAtCache(world, reading)) {
                 looked(
                         world,
                         i,
@@ -200,21 +202,21 @@ record Readers(Scope scope) {
     private void looked(
             World world,
             int i,
-            @Nullable SeenEntry key,
-            @Nullable SeenEntry cache,
+            @Nullable EntryReply key,
+            @Nullable EntryReply cache,
             Place place,
             Steps<World> steps,
             String what) {
         Reader reader = world.readers().get(i);
-        String id = reader.reading().id();
-        SeenEntry seen = reader.key() == null && key != null ? key : cache;
+        String id = reader.reading().readId();
+        EntryReply seen = reader.key() == null && key != null ? key : cache;
         if (key == null || cache == null) {
             Reader half = new Reader(reader.reading(), key, cache, reader.began(), reader.asked());
             steps.to(with(world, i, half), what, id, new Found(seen), place);
             return;
         }
-        Reading next = reader.reading().after(key, cache);
-        if (next.next() == Reading.Step.SHOW) {
+        ReadState next = reader.reading().afterGetOrClaim(key, cache);
+        if (next.nextStep() == ReadState.Step.HIT) {
             shown(world, reader, next, place, steps);
         }
         told(world, i, next, steps, what, id, new Found(seen), place);
@@ -222,34 +224,34 @@ record Readers(Scope scope) {
 
     private void replace(World world, int i, int cell, Steps<World> steps) {
         Reader reader = world.readers().get(i);
-        Reading reading = reader.reading();
-        boolean fills = reading.next() == Reading.Step.FILL;
+        ReadState reading = reader.reading();
+        boolean fills = reading.nextStep() == ReadState.Step.FILL;
         if (fills && scope.has(Mistake.ASKS_AFTER_LOAD) && !reader.asked()) {
             if (isFree(world)) {
-                steps.to(with(world, i, reader.asks()), "reader %s finds the locks free", reading.id());
+                steps.to(with(world, i, reader.asks()), "reader %s finds the locks free", reading.readId());
             }
             return;
         }
         for (Place place : Place.of(world, cell)) {
             String there = place.in(world).texts().get(cell);
-            boolean same = there.equals(reading.expected() == null ? "" : reading.expected());
+            boolean same = there.equals(reading.expectedEntry() == null ? "" : reading.expectedEntry());
             boolean replaces = same
                     || (fills && scope.has(Mistake.FILLS_WITHOUT_CLAIM))
                     || (fills && scope.has(Mistake.REFRESHES_WITHOUT_MARK) && payload(there, reading) != null);
-            World after = replaces ? place.put(world, cell, reading.text()) : world;
-            SeenEntry now =
-                    seen(replaces ? reading.text() : there, place.in(world).history());
+            World after = replaces ? place.put(world, cell, reading.newEntry()) : world;
+            EntryReply now =
+                    seen(replaces ? reading.newEntry() : there, place.in(world).history());
             if (fills) {
                 steps.to(
                         without(after, i),
                         "reader %s fills: now there is %s at %s",
-                        reading.id(),
+                        reading.readId(),
                         new Found(now),
                         place);
                 continue;
             }
-            Reading next = reading.after(now);
-            if (next.next() == Reading.Step.SHOW) {
+            ReadState next = reading.afterCompareAndSet(now);
+            if (next.nextStep() == ReadState.Step.HIT) {
                 shown(world, reader, next, place, steps);
             }
             told(
@@ -258,51 +260,71 @@ record Readers(Scope scope) {
                     next,
                     steps,
                     "reader %s wants to replace that: now there is %s at %s",
-                    reading.id(),
+                    reading.readId(),
                     new Found(now),
                     place);
         }
     }
 
     /** Was shown a value, and may refresh it: which one it was does not matter. */
-    private static Reader refresher(Reading shown) {
-        Reading reading =
-                new Reading(Reading.Step.SHOW, shown.key(), shown.cache(), shown.id(), null, shown.atCache(), null);
+    private static Reader refresher(ReadState shown) {
+        ReadState reading = new ReadState(
+                ReadState.Step.HIT,
+                shown.keyEpoch(),
+                shown.generationEpoch(),
+                shown.readId(),
+                null,
+                shown.generationEntry(),
+                null);
         return new Reader(reading, null, null, 0, false);
     }
 
     /** Puts a mark into whatever value is there: values repeat, so it may look the same as the one that was shown. */
     private void mark(World world, int i, Steps<World> steps) {
         Reader reader = world.readers().get(i);
-        Reading shown = reader.reading();
+        ReadState shown = reader.reading();
         if (scope.has(Mistake.LOADS_BEFORE_MARK) && shown.payload() == null) {
             String loaded = "=" + world.committed();
-            Reading early =
-                    new Reading(shown.next(), shown.key(), shown.cache(), shown.id(), null, shown.atCache(), loaded);
-            steps.to(with(world, i, reader.with(early)), "reader %s loads %s", shown.id(), world.committed());
+            ReadState early = new ReadState(
+                    shown.nextStep(),
+                    shown.keyEpoch(),
+                    shown.generationEpoch(),
+                    shown.readId(),
+                    null,
+                    shown.generationEntry(),
+                    loaded);
+            steps.to(with(world, i, reader.with(early)), "reader %s loads %s", shown.readId(), world.committed());
             return;
         }
         for (Place place : Place.of(world, KEY)) {
             String there = place.in(world).texts().get(KEY);
             String payload = payload(there, shown);
             if (payload != null) {
-                Reading same = new Reading(
-                        shown.next(), shown.key(), shown.cache(), shown.id(), there, shown.atCache(), payload);
-                Reading marks = same.refresh(0);
-                SeenEntry now = seen(marks.text(), place.in(world).history());
-                World after = scope.has(Mistake.REFRESHES_WITHOUT_MARK) ? world : place.put(world, KEY, marks.text());
-                Reading next = marks.after(now);
-                boolean early = next.next() == Reading.Step.LOAD && shown.payload() != null;
-                Reading knows = early ? next.after(shown.payload()) : next;
-                told(after, i, knows, steps, "reader %s marks the value at %s: %s", shown.id(), place, there);
+                ReadState same = new ReadState(
+                        shown.nextStep(),
+                        shown.keyEpoch(),
+                        shown.generationEpoch(),
+                        shown.readId(),
+                        there,
+                        shown.generationEntry(),
+                        payload);
+                ReadState marks = same.startRefresh(0);
+                EntryReply now = seen(marks.newEntry(), place.in(world).history());
+                World after =
+                        scope.has(Mistake.REFRESHES_WITHOUT_MARK) ? world : place.put(world, KEY, marks.newEntry());
+                ReadState next = marks.afterCompareAndSet(now);
+                boolean early = next.nextStep() == ReadState.Step.LOAD && shown.payload() != null;
+                ReadState knows = early ? next.afterLoad(shown.payload()) : next;
+                told(after, i, knows, steps, "reader %s marks the value at %s: %s", shown.readId(), place, there);
             }
         }
     }
 
     /** The payload of a value that counts for a reader; else null. */
-    private static @Nullable String payload(String there, Reading reading) {
-        String name = Entry.nameIn(reading.atCache(), reading.cache().number());
-        return Entry.payload(there, reading.key().number(), String.valueOf(name));
+    private static @Nullable String payload(String there, ReadState reading) {
+        String name = EntryFormat.parseGeneration(
+                reading.generationEntry(), reading.generationEpoch().epochId());
+        return EntryFormat.parsePayload(there, reading.keyEpoch().epochId(), String.valueOf(name));
     }
 
     /** The number of the commit that it shows. */
@@ -310,18 +332,18 @@ record Readers(Scope scope) {
         return Integer.parseInt(payload.substring(payload.indexOf('=') + 1));
     }
 
-    private void told(World world, int i, Reading next, Steps<World> steps, String what, Object... details) {
+    private void told(World world, int i, ReadState next, Steps<World> steps, String what, Object... details) {
         goOn(with(world, i, world.readers().get(i).with(next)), i, steps, what, details);
     }
 
     /** A reader that has nothing more to do in the cache is gone. */
     private void goOn(World world, int i, Steps<World> steps, String what, Object... details) {
         Reader reader = world.readers().get(i);
-        World after = switch (reader.reading().next()) {
-            case SHOW -> scope.has(Trouble.REFRESHES) ? with(world, i, refresher(reader.reading())) : without(world, i);
-            case AWAIT, LEAVE -> without(world, i);
-            case ASK ->
-                reader.asked() ? with(world, i, reader.with(reader.reading().after(true))) : world;
+        World after = switch (reader.reading().nextStep()) {
+            case HIT -> scope.has(Trouble.REFRESHES) ? with(world, i, refresher(reader.reading())) : without(world, i);
+            case AWAIT_OTHER_LOAD, LOAD_UNCACHED -> without(world, i);
+            case CHECK_LOCKS ->
+                reader.asked() ? with(world, i, reader.with(reader.reading().afterLockCheck(true))) : world;
             default -> world;
         };
         steps.to(after, what, details);

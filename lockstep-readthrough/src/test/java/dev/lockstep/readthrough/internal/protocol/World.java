@@ -79,23 +79,23 @@ record World(
     /**
      * A reader. One that was shown a value may refresh it.
      *
-     * @param key the first half of the answer to {@link Reading.Step#LOOK}; or null
+     * @param key the first half of the answer to {@link ReadState.Step#GET_OR_CLAIM}; or null
      * @param cache the other half; or null
      * @param began the newest commit when it did
      * @param asked whether it has asked for the locks at a wrong time
      */
     record Reader(
-            Reading reading,
-            @Nullable SeenEntry key,
-            @Nullable SeenEntry cache,
+            ReadState reading,
+            @Nullable EntryReply key,
+            @Nullable EntryReply cache,
             int began,
             boolean asked) {
 
-        Reader with(Reading next) {
+        Reader with(ReadState next) {
             return new Reader(next, null, null, began, asked);
         }
 
-        Reader with(Reading same, @Nullable SeenEntry atKey, @Nullable SeenEntry atCache) {
+        Reader with(ReadState same, @Nullable EntryReply atKey, @Nullable EntryReply atCache) {
             return same == reading && atKey == key && atCache == cache
                     ? this
                     : new Reader(same, atKey, atCache, began, asked);
@@ -111,19 +111,19 @@ record World(
      *
      * @param clears whether it clears the whole cache
      * @param locks whether it has its lock
-     * @param histories a part of the answer to {@link Writing.Step#DELETE}; empty for a primary that cannot be reached
+     * @param histories a part of the answer to {@link InvalidationState.Step#DELETE}; empty for a primary that cannot be reached
      * @param gate the rest of that answer; or null
      * @param nears the shards of which near caches may still have what it has deleted
      */
     record Writer(
-            Writing writing,
+            InvalidationState writing,
             boolean clears,
             boolean locks,
             Map<Integer, String> histories,
             @Nullable GateState gate,
             Set<Integer> nears) {
 
-        Writer with(Writing next) {
+        Writer with(InvalidationState next) {
             return new Writer(next, clears, locks, Map.of(), null, nears);
         }
 
@@ -253,7 +253,7 @@ record World(
     World canonical() {
         World world = this;
         for (int i = readers.size() - 1; i >= 0; i--) {
-            if (!isBelieved(KEY, readers.get(i).reading().key().number())) {
+            if (!isBelieved(KEY, readers.get(i).reading().keyEpoch().epochId())) {
                 world = world.withReaders(without(world.readers, i));
             }
         }
@@ -262,7 +262,7 @@ record World(
 
     private boolean isBelieved(int cell, String number) {
         for (GateState gate : gates) {
-            if (gate.at(cell).number().equals(number)) {
+            if (gate.epochAt(cell).epochId().equals(number)) {
                 return true;
             }
         }
@@ -277,7 +277,8 @@ record World(
             }
         }
         for (Reader reader : readers) {
-            names |= letters(reader.reading().id()) | letters(reader.reading().atCache());
+            names |= letters(reader.reading().readId())
+                    | letters(reader.reading().generationEntry());
             names |= reader.cache() == null ? 0 : letters(reader.cache().text());
         }
         int alive = names;
@@ -307,7 +308,7 @@ record World(
 
     private boolean isOrphan(String claim) {
         for (Reader reader : readers) {
-            if (claim.endsWith(reader.reading().id())) {
+            if (claim.endsWith(reader.reading().readId())) {
                 return false;
             }
         }
@@ -337,7 +338,7 @@ record World(
                 .hashCode();
         for (Shard shard : shards) {
             String text = shard.primary().texts().get(KEY);
-            hash = 31 * hash + (text.contains(":" + reader.reading().id()) ? 1 : 0);
+            hash = 31 * hash + (text.contains(":" + reader.reading().readId()) ? 1 : 0);
         }
         return hash;
     }
@@ -373,13 +374,19 @@ record World(
     }
 
     private static Reader withOtherId(Reader reader, Naming naming) {
-        Reading old = reader.reading();
-        String id = renamed(old.id(), naming);
-        if (id.equals(old.id())) {
+        ReadState old = reader.reading();
+        String id = renamed(old.readId(), naming);
+        if (id.equals(old.readId())) {
             return reader;
         }
-        Reading reading =
-                new Reading(old.next(), old.key(), old.cache(), id, old.atKey(), old.atCache(), old.payload());
+        ReadState reading = new ReadState(
+                old.nextStep(),
+                old.keyEpoch(),
+                old.generationEpoch(),
+                id,
+                old.keyEntry(),
+                old.generationEntry(),
+                old.payload());
         return reader.with(reading, reader.key(), reader.cache());
     }
 
@@ -435,23 +442,24 @@ record World(
     }
 
     private static Reader changed(Reader reader, Change change) {
-        Reading old = reader.reading();
-        String atKey = old.atKey() == null ? null : change.of(old.atKey(), KEY);
-        String atCache = old.atCache() == null ? null : change.of(old.atCache(), CACHE);
-        SeenEntry key = changed(reader.key(), change, KEY);
-        SeenEntry cache = changed(reader.cache(), change, CACHE);
-        if (Objects.equals(atKey, old.atKey()) && Objects.equals(atCache, old.atCache())) {
+        ReadState old = reader.reading();
+        String atKey = old.keyEntry() == null ? null : change.of(old.keyEntry(), KEY);
+        String atCache = old.generationEntry() == null ? null : change.of(old.generationEntry(), CACHE);
+        EntryReply key = changed(reader.key(), change, KEY);
+        EntryReply cache = changed(reader.cache(), change, CACHE);
+        if (Objects.equals(atKey, old.keyEntry()) && Objects.equals(atCache, old.generationEntry())) {
             return key == reader.key() && cache == reader.cache() ? reader : reader.with(old, key, cache);
         }
-        Reading reading = new Reading(old.next(), old.key(), old.cache(), old.id(), atKey, atCache, old.payload());
+        ReadState reading = new ReadState(
+                old.nextStep(), old.keyEpoch(), old.generationEpoch(), old.readId(), atKey, atCache, old.payload());
         return reader.with(reading, key, cache);
     }
 
-    private static @Nullable SeenEntry changed(@Nullable SeenEntry seen, Change change, int cell) {
+    private static @Nullable EntryReply changed(@Nullable EntryReply seen, Change change, int cell) {
         if (seen == null || seen.text() == null) {
             return seen;
         }
         String text = change.of(seen.text(), cell);
-        return text.equals(seen.text()) ? seen : new SeenEntry(text, seen.history());
+        return text.equals(seen.text()) ? seen : new EntryReply(text, seen.replicationId());
     }
 }

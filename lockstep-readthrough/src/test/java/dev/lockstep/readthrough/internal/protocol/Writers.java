@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Drives {@link Writing}. */
+/** Drives {@link InvalidationState}. */
 record Writers(Scope scope, Gates gates) {
 
     void steps(World world, Steps<World> steps) {
@@ -27,21 +27,21 @@ record Writers(Scope scope, Gates gates) {
 
     private void writer(World world, int i, Steps<World> steps) {
         Writer writer = world.writers().get(i);
-        Writing writing = writer.writing();
+        InvalidationState writing = writer.writing();
         steps.to(world.ended(i, false), "writer %s dies, or rolls back", i);
-        switch (writing.next()) {
+        switch (writing.nextStep()) {
             case LOCK -> {
                 boolean late = scope.has(Mistake.LOCKS_AFTER_DELETION);
                 if (scope.has(Mistake.READS_GATE_BEFORE_LOCK) && writer.gate() == null) {
                     readsGate(world, i, steps);
                 } else {
                     Writer next =
-                            new Writer(writing.after(), writer.clears(), !late, Map.of(), writer.gate(), Set.of());
+                            new Writer(writing.advance(), writer.clears(), !late, Map.of(), writer.gate(), Set.of());
                     steps.to(with(world, i, next), "writer %s " + (late ? "has changed its rows" : "locks"), i);
                 }
             }
             case DELETE -> {
-                for (int slot : writing.slots()) {
+                for (int slot : writing.pendingSlots()) {
                     if (!writer.histories().containsKey(slot)) {
                         deletes(world, i, slot, steps);
                     }
@@ -50,12 +50,13 @@ record Writers(Scope scope, Gates gates) {
                     readsGate(world, i, steps);
                 }
             }
-            case CLOSE -> {
-                GateState closed = GateDecision.away(world.gate(), writing.slots(), "" + (world.version() + 1));
+            case CLOSE_SLOTS -> {
+                GateState closed =
+                        GateDecision.closeSlots(world.gate(), writing.pendingSlots(), "" + (world.version() + 1));
                 boolean changes = !closed.equals(world.gate());
                 if (!changes || world.version() < scope.changes()) {
                     World after = changes ? world.withGate(closed) : world;
-                    Writer next = waiting(world, writer.with(writing.after(gates.belief(after.gate()))));
+                    Writer next = waiting(world, writer.with(writing.afterCloseSlots(gates.belief(after.gate()))));
                     steps.to(with(after, i, next), "writer %s closes the gate", i);
                 }
             }
@@ -72,7 +73,7 @@ record Writers(Scope scope, Gates gates) {
 
     /** A writer that begins to wait does so for all near caches, too. */
     private Writer waiting(World world, Writer writer) {
-        if (writer.writing().next() != Writing.Step.WAIT) {
+        if (writer.writing().nextStep() != InvalidationState.Step.WAIT) {
             return writer;
         }
         if (scope.has(Trouble.NEAR) && !scope.has(Mistake.DOES_NOT_WAIT_FOR_NEAR)) {
@@ -95,12 +96,12 @@ record Writers(Scope scope, Gates gates) {
 
     /** A writer that waits for older gates to expire waits no longer than that. */
     private World with(World world, int i, Writer writer) {
-        boolean hasWaited = writer.writing().next() == Writing.Step.WAIT
+        boolean hasWaited = writer.writing().nextStep() == InvalidationState.Step.WAIT
                 && writer.nears().isEmpty()
                 && (scope.has(Mistake.DOES_NOT_WAIT)
                         || world.gates().size() == 1
-                        || world.oldestBelieved() >= writer.writing().since());
-        Writer next = hasWaited ? writer.with(writer.writing().after()) : writer;
+                        || world.oldestBelieved() >= writer.writing().epochsKnownSinceNanos());
+        Writer next = hasWaited ? writer.with(writer.writing().advance()) : writer;
         return world.withWriters(World.replaced(world.writers(), i, next));
     }
 
@@ -147,13 +148,14 @@ record Writers(Scope scope, Gates gates) {
             String what,
             Object... details) {
         Writer writer = world.writers().get(i);
-        Writing writing = writer.writing();
+        InvalidationState writing = writer.writing();
         boolean whole = gate != null
-                && writing.next() == Writing.Step.DELETE
-                && histories.keySet().containsAll(writing.slots());
+                && writing.nextStep() == InvalidationState.Step.DELETE
+                && histories.keySet().containsAll(writing.pendingSlots());
         Writer next = whole
                 ? waiting(
-                        world, writer.with(writing.after(histories, gates.belief(gate), !histories.containsValue(""))))
+                        world,
+                        writer.with(writing.afterDelete(histories, gates.belief(gate), !histories.containsValue(""))))
                 : new Writer(writing, writer.clears(), writer.locks(), histories, gate, Set.of());
         steps.to(with(world, i, next), what, details);
     }

@@ -31,7 +31,8 @@ class ExpiringPayloadTest {
     @Test
     void saysWhenToRefresh() {
         CacheSpec<String> ahead = SPEC.refreshAhead(Duration.ofSeconds(20));
-        assertThat(of("=red", ahead, 0.5)).isEqualTo(new ExpiringPayload(Payload.due("=red", 1_075_000), 95_000));
+        assertThat(of("=red", ahead, 0.5))
+                .isEqualTo(new ExpiringPayload(Payload.withRefreshTime("=red", 1_075_000), 95_000));
         assertThat(of("-", ahead, 0)).as("stays for less than that").isEqualTo(new ExpiringPayload("-", 10_000));
     }
 }

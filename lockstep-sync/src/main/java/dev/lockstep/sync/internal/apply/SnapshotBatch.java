@@ -2,12 +2,12 @@ package dev.lockstep.sync.internal.apply;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.RespBytes;
+import dev.lockstep.sync.internal.command.RespBuffer;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.sink.StuckKeys;
-import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.sink.LargeKeyFailures;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
@@ -19,176 +19,178 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Commands of a snapshot's keys that go to one node together, and where in the snapshot each came from.
+ * A pipelined batch of commands that write snapshot keys to one target node. It remembers each command's byte position in the snapshot, to
+ * report errors and progress.
  *
  * <p>One thread fills it. It then receives the replies on the connection's event loop.
  */
 final class SnapshotBatch implements Consumer<Reply> {
 
-    private static final int MSET_PAIRS = 64;
+    private static final int MAX_MSET_PAIRS = 64;
 
     private static final byte[] MSET = ascii("$4\r\nMSET\r\n");
-    private static final Pattern LACKS_KEY =
+    private static final Pattern MISSING_KEY_ERROR =
             Pattern.compile("no such key|^NOGROUP|index out of range|requires the key to exist");
 
-    private final TargetNode to;
-    private final long from;
-    private final boolean mayLackKeys;
-    private long[] places = new long[64];
-    private int count;
-    private @Nullable ByteBuf bytes;
+    private final TargetNode node;
+    private final long startPosition;
+    private final boolean ignoresMissingKeys;
+    private long[] positions = new long[64];
+    private int commandCount;
+    private @Nullable ByteBuf buffer;
 
-    /** Whole commands, which come after {@link #bytes}. */
-    private final RespBytes small = new RespBytes();
+    /** Complete commands, staged on the heap, that follow those in {@link #buffer}. */
+    private final RespBuffer smallCommands = new RespBuffer();
 
-    /** The arguments of an MSET, which comes after them. */
-    private final RespBytes strings = new RespBytes();
+    /** The arguments of the unfinished MSET, which comes last. */
+    private final RespBuffer msetArgs = new RespBuffer();
 
-    private int pairs;
-    private int slot;
-    private long firstGathered;
-    /** By the number of the command. */
-    private final Map<Integer, Consumer<Reply.Failure>> mayFail = new HashMap<>();
+    private int msetPairs;
+    private int msetSlot;
+    private long msetPosition;
+    /** By command index. */
+    private final Map<Integer, Consumer<Reply.Failure>> errorHandlers = new HashMap<>();
 
-    private Runnable whenDone = () -> {};
-    private int answered; // confined to the event loop
+    private Runnable onDone = () -> {};
+    private int replyCount; // confined to the event loop
     private volatile boolean done;
 
     /**
-     * @param from the place of the first key
-     * @param room the initial size of the buffer in bytes
+     * @param startPosition the snapshot position of the first key
+     * @param capacityBytes the initial size of the buffer
      */
-    SnapshotBatch(TargetNode to, long from, int room, boolean mayLackKeys) {
-        this.mayLackKeys = mayLackKeys;
-        this.to = to;
+    SnapshotBatch(TargetNode node, long startPosition, int capacityBytes, boolean ignoresMissingKeys) {
+        this.ignoresMissingKeys = ignoresMissingKeys;
+        this.node = node;
 
-        this.from = from;
-        this.bytes = to.link().buffer(room);
+        this.startPosition = startPosition;
+        this.buffer = node.link().buffer(capacityBytes);
     }
 
-    long from() {
-        return from;
+    long startPosition() {
+        return startPosition;
     }
 
     /** How many replies there will be. */
-    int count() {
-        return count;
+    int commandCount() {
+        return commandCount;
     }
 
-    int size() {
-        return bytes().readableBytes() + small.length() + strings.length();
+    int sizeBytes() {
+        return buffer().readableBytes() + smallCommands.length() + msetArgs.length();
     }
 
-    /** Where the next command is to be written. */
-    ByteBuf command(long place) {
-        endStrings();
-        begin(place);
-        small.moveTo(bytes());
-        return bytes();
+    /** Starts a command, and returns the buffer to encode it into. */
+    ByteBuf beginCommand(long position) {
+        finishMset();
+        recordPosition(position);
+        smallCommands.drainTo(buffer());
+        return buffer();
     }
 
-    /** As {@link #command}, for one that is shorter than {@link RespBytes#PIECE}. */
-    RespBytes smallCommand(long place) {
-        endStrings();
-        begin(place);
-        moveIfPiece();
-        return small;
+    /** As {@link #beginCommand}, for one that is shorter than {@link RespBuffer#DIRECT_WRITE_BYTES}. */
+    RespBuffer beginSmallCommand(long position) {
+        finishMset();
+        recordPosition(position);
+        drainSmallCommandsIfFull();
+        return smallCommands;
     }
 
-    private void moveIfPiece() {
-        if (small.length() >= RespBytes.PIECE) {
-            small.moveTo(bytes());
+    private void drainSmallCommandsIfFull() {
+        if (smallCommands.length() >= RespBuffer.DIRECT_WRITE_BYTES) {
+            smallCommands.drainTo(buffer());
         }
     }
 
-    /** Passes an error of the last command on, unless the target has refused to run it. */
-    void mayFail(Consumer<Reply.Failure> failed) {
-        mayFail.put(count - 1, failed);
+    /** Routes an error reply to the last command to a handler. Transient and permission errors still fail the node. */
+    void setLastCommandErrorHandler(Consumer<Reply.Failure> errorHandler) {
+        errorHandlers.put(commandCount - 1, errorHandler);
     }
 
-    private void begin(long place) {
-        if (count == places.length) {
-            places = Arrays.copyOf(places, 2 * count);
+    private void recordPosition(long position) {
+        if (commandCount == positions.length) {
+            positions = Arrays.copyOf(positions, 2 * commandCount);
         }
-        places[count++] = place;
+        positions[commandCount++] = position;
     }
 
-    /** Notes the value that is written next, if it is large. Such a value ends its batch. */
-    void carry(int database, RdbString key, long length) {
-        if (length >= StuckKeys.LARGE_BYTES) {
-            whenDone = to.carry(DatabaseKey.of(database, SnapshotKeys.copy(key)), length);
+    /** Registers the next value as in flight if it is large, so that a timeout can be attributed to it. Such a value ends its batch. */
+    void trackIfLarge(int database, RdbString key, long length) {
+        if (length >= LargeKeyFailures.LARGE_BYTES) {
+            onDone = node.trackLargeWrite(DatabaseKey.of(database, SnapshotInspector.copyBytes(key)), length);
         }
     }
 
     /** Adds a string to the MSET of its slot. */
-    void string(long place, int itsSlot, RdbString key, RdbString value) {
-        if (itsSlot != slot) {
-            endStrings();
+    void addString(long position, int slot, RdbString key, RdbString value) {
+        if (slot != msetSlot) {
+            finishMset();
         }
-        if (pairs == 0) {
-            firstGathered = place;
-            slot = itsSlot;
+        if (msetPairs == 0) {
+            msetPosition = position;
+            msetSlot = slot;
         }
-        strings.bulk(key.data(), key.from(), key.length());
-        strings.bulk(value.data(), value.from(), value.length());
-        if (++pairs == MSET_PAIRS || strings.length() >= RespBytes.PIECE) {
-            endStrings();
+        msetArgs.writeBulk(key.data(), key.from(), key.length());
+        msetArgs.writeBulk(value.data(), value.from(), value.length());
+        if (++msetPairs == MAX_MSET_PAIRS || msetArgs.length() >= RespBuffer.DIRECT_WRITE_BYTES) {
+            finishMset();
         }
     }
 
-    private void endStrings() {
-        if (pairs > 0) {
-            begin(firstGathered);
-            small.header('*', 1 + 2L * pairs);
-            small.add(MSET);
-            small.take(strings);
-            pairs = 0;
-            moveIfPiece();
+    private void finishMset() {
+        if (msetPairs > 0) {
+            recordPosition(msetPosition);
+            smallCommands.writeHeader('*', 1 + 2L * msetPairs);
+            smallCommands.writeBytes(MSET);
+            smallCommands.drainFrom(msetArgs);
+            msetPairs = 0;
+            drainSmallCommandsIfFull();
         }
     }
 
     /** Hands over the bytes written since the last call. The caller sends them. */
-    ByteBuf part() {
-        endStrings();
-        ByteBuf part = bytes();
-        small.moveTo(part);
-        bytes = null;
-        return part;
+    ByteBuf takeBuffer() {
+        finishMset();
+        ByteBuf taken = buffer();
+        smallCommands.drainTo(taken);
+        buffer = null;
+        return taken;
     }
 
-    /** A buffer for the rest of a command of which parts were handed over. */
-    ByteBuf remainder(int room) {
-        bytes = to.link().buffer(room);
-        return bytes;
+    /** Allocates a buffer for the rest of a command whose beginning was already taken. */
+    ByteBuf newTailBuffer(int capacityBytes) {
+        buffer = node.link().buffer(capacityBytes);
+        return buffer;
     }
 
-    private ByteBuf bytes() {
-        return Objects.requireNonNull(bytes, "This batch has been handed over");
+    private ByteBuf buffer() {
+        return Objects.requireNonNull(buffer, "This batch has been handed over");
     }
 
     /** Releases the unsent bytes. Nothing may be written afterwards. */
     void discard() {
-        if (bytes != null) {
-            bytes.release();
-            bytes = null;
+        if (buffer != null) {
+            buffer.release();
+            buffer = null;
         }
     }
 
     @Override
     public void accept(Reply reply) {
         if (reply instanceof Reply.Failure failure
-                && !(mayLackKeys && LACKS_KEY.matcher(failure.text()).find())) {
-            Consumer<Reply.Failure> failed = mayFail.get(answered);
-            if (failed != null && !failure.isPassing() && !failure.is(ErrorCode.NOPERM)) {
-                failed.accept(failure);
+                && !(ignoresMissingKeys
+                        && MISSING_KEY_ERROR.matcher(failure.text()).find())) {
+            Consumer<Reply.Failure> errorHandler = errorHandlers.get(replyCount);
+            if (errorHandler != null && !failure.isTransient() && !failure.is(ErrorCode.NOPERM)) {
+                errorHandler.accept(failure);
             } else {
-                to.fail(new TargetNode.Trouble(
-                        to.link().node() + " answered: " + failure.text(), failure, places[answered]));
+                node.fail(new TargetNode.WriteFailure(
+                        node.link().node() + " answered: " + failure.text(), failure, positions[replyCount]));
             }
         }
-        if (++answered == count) {
+        if (++replyCount == commandCount) {
             done = true;
-            whenDone.run();
+            onDone.run();
         }
     }
 

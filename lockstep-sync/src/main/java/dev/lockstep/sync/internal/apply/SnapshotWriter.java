@@ -2,54 +2,57 @@ package dev.lockstep.sync.internal.apply;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Resp;
-import dev.lockstep.sync.internal.command.RespBytes;
-import dev.lockstep.sync.internal.sink.TargetNode;
-import dev.lockstep.sync.internal.rdb.Conversion;
-import dev.lockstep.sync.internal.rdb.CutValue;
-import dev.lockstep.sync.internal.rdb.RdbString;
-import dev.lockstep.sync.internal.rdb.RestorePayload;
-import dev.lockstep.sync.internal.rdb.RestoreStamp;
-import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.command.RespBuffer;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.rdb.ConvertedValue;
+import dev.lockstep.sync.internal.rdb.RawValue;
+import dev.lockstep.sync.internal.rdb.RdbString;
+import dev.lockstep.sync.internal.rdb.RestoreEncoding;
+import dev.lockstep.sync.internal.rdb.RestorePayload;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Batches and sends a snapshot's keys or a file's commands to one node, and tracks the replies. Confined to one thread. */
+/**
+ * Sends snapshot keys or AOF commands to one target node in pipelined batches, and tracks the replies. A {@code position} is the byte
+ * position of a value or command in its file. Confined to one thread.
+ */
 public final class SnapshotWriter {
     /* Consecutive plain strings of one slot go into one MSET. Without slots that costs a server half as much as RESTORE. A value
      * that does not fit into memory is streamed into one RESTORE as it is read. */
 
-    private static final int BATCH_BYTES = 256 << 10;
+    private static final int MAX_BATCH_BYTES = 256 << 10;
     private static final int CHUNK_BYTES = 256 << 10;
-    static final int PLAIN_BYTES = 16 << 10;
+    static final int MAX_MSET_VALUE_BYTES = 16 << 10;
 
     private static final byte[] RESTORE = ascii("RESTORE");
     private static final byte[] REPLACE = ascii("REPLACE");
     private static final byte[] RESTORE_HEAD = ascii("*5\r\n$7\r\nRESTORE\r\n");
     private static final byte[] RESTORE_HEAD_WITH_TIME = ascii("*6\r\n$7\r\nRESTORE\r\n");
-    private static final byte[] NOTHING = {};
+    private static final byte[] EMPTY = {};
     private static final byte[] RESTORE_TAIL = ascii("\r\n$7\r\nREPLACE\r\n");
     private static final byte[] RESTORE_TAIL_WITH_TIME = ascii("\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n");
 
     private final TargetNode primary;
-    private final boolean mayLackKeys;
-    private final ArrayDeque<SnapshotBatch> sent = new ArrayDeque<>();
-    private @Nullable SnapshotBatch gathering;
-    private int selected;
+    private final boolean ignoresMissingKeys;
+    private final ArrayDeque<SnapshotBatch> inFlight = new ArrayDeque<>();
+    private @Nullable SnapshotBatch openBatch;
+    private int selectedDatabase;
     private int batchBytes;
 
     public SnapshotWriter(TargetNode primary) {
         this(primary, false);
     }
 
-    /** @param mayLackKeys whether it is no failure if a command does not find its key */
-    public SnapshotWriter(TargetNode primary, boolean mayLackKeys) {
-        this.mayLackKeys = mayLackKeys;
+    /** @param ignoresMissingKeys whether errors caused by a missing key are ignored */
+    public SnapshotWriter(TargetNode primary, boolean ignoresMissingKeys) {
+        this.ignoresMissingKeys = ignoresMissingKeys;
         this.primary = primary;
     }
 
@@ -58,136 +61,138 @@ public final class SnapshotWriter {
     }
 
     /**
-     * Sets a key, whatever it was before, to a value that {@link CutValue#fits}.
+     * Sets a key, whatever it was before, to a value that {@link RawValue#isRestorableAsIs}.
      *
      * @param slot of the key; 0 if the target has none
-     * @param expireAt milliseconds since 1970; negative if it does not expire
+     * @param expireAtMillis milliseconds since 1970; negative if it does not expire
      */
-    void key(int database, int slot, RdbString key, CutValue value, RestoreStamp stamp, long expireAt)
+    void writeKey(int database, int slot, RdbString key, RawValue value, RestoreEncoding stamp, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
-        primary.take(1);
-        select(value.from(), database);
-        RdbString plain = expireAt < 0 ? value.plain(PLAIN_BYTES) : null;
+        primary.throttleKeys(1);
+        select(value.startPosition(), database);
+        RdbString plain = expireAtMillis < 0 ? value.decodeString(MAX_MSET_VALUE_BYTES) : null;
         if (plain != null) {
-            gathered(value.from()).string(value.from(), slot, key, plain);
-        } else if (value.isInMemory() && value.payloadLength() < RespBytes.PIECE) {
-            RespBytes out = gathered(value.from()).smallCommand(value.from());
-            head(out, key, expireAt, value.payloadLength());
-            int at = out.claim((int) value.payloadLength());
-            value.writePayload(out.array(), at, stamp);
-            out.add(tail(expireAt));
+            currentBatch(value.startPosition()).addString(value.startPosition(), slot, key, plain);
+        } else if (value.isInMemory() && value.payloadLength() < RespBuffer.DIRECT_WRITE_BYTES) {
+            RespBuffer out = currentBatch(value.startPosition()).beginSmallCommand(value.startPosition());
+            writeRestoreHead(out, key, expireAtMillis, value.payloadLength());
+            int payloadOffset = out.claim((int) value.payloadLength());
+            value.writePayload(out.array(), payloadOffset, stamp);
+            out.writeBytes(restoreTail(expireAtMillis));
         } else {
-            restore(key, value, stamp, expireAt);
+            writeRestore(key, value, stamp, expireAtMillis);
         }
         flushIfFull();
     }
 
     /**
-     * As {@link #key}, for a value in another form than the snapshot's.
+     * As {@link #writeKey}, for a value in another form than the snapshot's.
      *
-     * @param place where the value begins in the snapshot
+     * @param position where the value begins in the snapshot
      */
-    void converted(int database, long place, RdbString key, Conversion value, long expireAt)
+    void writeConvertedKey(int database, long position, RdbString key, ConvertedValue value, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
-        primary.take(1);
-        select(place, database);
+        primary.throttleKeys(1);
+        select(position, database);
         boolean small = value.length() <= CHUNK_BYTES;
         if (!small) {
             flush(); // so that no other command shares the batch of this one
         }
-        SnapshotBatch batch = gathered(place);
-        batch.carry(database, key, value.length());
-        ByteBuf out = head(batch.command(place), key, expireAt, value.length());
+        SnapshotBatch batch = currentBatch(position);
+        batch.trackIfLarge(database, key, value.length());
+        ByteBuf out = writeRestoreHead(batch.beginCommand(position), key, expireAtMillis, value.length());
         if (small) {
             value.writeTo((data, length) -> out.writeBytes(data, 0, length));
-            tail(out, expireAt);
+            writeRestoreTail(out, expireAtMillis);
             flushIfFull();
         } else {
-            primary.send(batch.part(), 0, none -> {});
+            primary.send(batch.takeBuffer(), 0, ignored -> {});
             value.writeTo((data, length) ->
-                    primary.send(primary.link().buffer(length).writeBytes(data, 0, length), 0, none -> {}));
-            tail(batch.remainder(RESTORE_TAIL_WITH_TIME.length), expireAt);
+                    primary.send(primary.link().buffer(length).writeBytes(data, 0, length), 0, ignored -> {}));
+            writeRestoreTail(batch.newTailBuffer(RESTORE_TAIL_WITH_TIME.length), expireAtMillis);
             flush();
         }
     }
 
     /** Sends a command, now or with later ones. */
-    public void command(long place, int database, CommandWords words) throws RetryLaterException, InterruptedException {
-        primary.take(1);
-        gather(place, database, words);
-        flushIfFull();
-    }
-
-    /** As {@link #command}, for a script. Its own errors end nothing, and go to {@code failed} on the event loop. */
-    public void script(long place, int database, CommandWords words, Consumer<Reply.Failure> failed)
+    public void writeCommand(long position, int database, RespCommand command)
             throws RetryLaterException, InterruptedException {
-        primary.take(1);
-        gather(place, database, words);
-        gathered(place).mayFail(failed);
+        primary.throttleKeys(1);
+        bufferCommand(position, database, command);
         flushIfFull();
     }
 
-    /** As {@link #command}, but never sends at once. */
-    public void gather(long place, int database, CommandWords words) {
-        select(place, database);
-        words.writeTo(gathered(place).command(place));
+    /** As {@link #writeCommand}, for a script. Script errors are not fatal, and go to {@code errorHandler} on the event loop. */
+    public void writeScript(long position, int database, RespCommand command, Consumer<Reply.Failure> errorHandler)
+            throws RetryLaterException, InterruptedException {
+        primary.throttleKeys(1);
+        bufferCommand(position, database, command);
+        currentBatch(position).setLastCommandErrorHandler(errorHandler);
+        flushIfFull();
+    }
+
+    /** As {@link #writeCommand}, but never sends at once. */
+    public void bufferCommand(long position, int database, RespCommand command) {
+        select(position, database);
+        command.writeTo(currentBatch(position).beginCommand(position));
     }
 
     private void flushIfFull() throws RetryLaterException, InterruptedException {
-        if (gathering != null && gathering.size() >= batchBytes) {
+        if (openBatch != null && openBatch.sizeBytes() >= batchBytes) {
             flush();
         }
     }
 
     /** Writes RESTORE up to the first byte of its payload. */
-    private static void head(RespBytes out, RdbString key, long expireAt, long payloadLength) {
-        out.add(expireAt < 0 ? RESTORE_HEAD : RESTORE_HEAD_WITH_TIME);
-        out.bulk(key.data(), key.from(), key.length());
-        out.bulk(NOTHING, Math.max(0, expireAt));
-        out.header('$', payloadLength);
+    private static void writeRestoreHead(RespBuffer out, RdbString key, long expireAtMillis, long payloadLength) {
+        out.writeBytes(expireAtMillis < 0 ? RESTORE_HEAD : RESTORE_HEAD_WITH_TIME);
+        out.writeBulk(key.data(), key.from(), key.length());
+        out.writeBulk(EMPTY, Math.max(0, expireAtMillis));
+        out.writeHeader('$', payloadLength);
     }
 
-    private static ByteBuf head(ByteBuf out, RdbString key, long expireAt, long payloadLength) {
-        RespBytes head = new RespBytes();
-        head(head, key, expireAt, payloadLength);
-        head.moveTo(out);
+    private static ByteBuf writeRestoreHead(ByteBuf out, RdbString key, long expireAtMillis, long payloadLength) {
+        RespBuffer head = new RespBuffer();
+        writeRestoreHead(head, key, expireAtMillis, payloadLength);
+        head.drainTo(out);
         return out;
     }
 
-    private static byte[] tail(long expireAt) {
-        return expireAt < 0 ? RESTORE_TAIL : RESTORE_TAIL_WITH_TIME;
+    private static byte[] restoreTail(long expireAtMillis) {
+        return expireAtMillis < 0 ? RESTORE_TAIL : RESTORE_TAIL_WITH_TIME;
     }
 
-    private static void tail(ByteBuf out, long expireAt) {
-        out.writeBytes(tail(expireAt));
+    private static void writeRestoreTail(ByteBuf out, long expireAtMillis) {
+        out.writeBytes(restoreTail(expireAtMillis));
     }
 
-    private void restore(RdbString key, CutValue value, RestoreStamp stamp, long expireAt)
+    private void writeRestore(RdbString key, RawValue value, RestoreEncoding stamp, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
         boolean isInMemory = value.isInMemory();
         if (!isInMemory) {
             flush(); // so that no other command shares the batch of this one
         }
-        SnapshotBatch batch = gathered(value.from());
-        batch.carry(selected, key, value.payloadLength());
-        ByteBuf out = head(batch.command(value.from()), key, expireAt, value.payloadLength());
+        SnapshotBatch batch = currentBatch(value.startPosition());
+        batch.trackIfLarge(selectedDatabase, key, value.payloadLength());
+        ByteBuf out =
+                writeRestoreHead(batch.beginCommand(value.startPosition()), key, expireAtMillis, value.payloadLength());
         if (isInMemory) {
             value.writePayload(out, stamp);
         } else {
-            primary.send(batch.part(), 0, none -> {});
-            stream(value.payload(stamp));
-            out = batch.remainder(RESTORE_TAIL_WITH_TIME.length);
+            primary.send(batch.takeBuffer(), 0, ignored -> {});
+            streamPayload(value.payload(stamp));
+            out = batch.newTailBuffer(RESTORE_TAIL_WITH_TIME.length);
         }
-        tail(out, expireAt);
+        writeRestoreTail(out, expireAtMillis);
         if (!isInMemory) {
             flush(); // other commands may use this connection as soon as the next key has been read
         }
     }
 
-    private void stream(RestorePayload payload) throws IOException, InterruptedException, RetryLaterException {
+    private void streamPayload(RestorePayload payload) throws IOException, InterruptedException, RetryLaterException {
         boolean more = true;
         while (more) {
-            ByteBuf chunk = primary.link().buffer(CHUNK_BYTES + RestorePayload.FOOTER + 1);
+            ByteBuf chunk = primary.link().buffer(CHUNK_BYTES + RestorePayload.FOOTER_BYTES + 1);
             boolean read = false;
             try {
                 more = payload.writeChunk(chunk, CHUNK_BYTES);
@@ -197,76 +202,76 @@ public final class SnapshotWriter {
                     chunk.release();
                 }
             }
-            primary.send(chunk, 0, none -> {});
+            primary.send(chunk, 0, ignored -> {});
         }
     }
 
     /** Restores function libraries. */
-    void functions(CutValue value, RestoreStamp stamp) throws IOException {
-        ByteBuf out = gathered(value.from()).command(value.from());
-        Resp.header(out, '*', 4);
-        Resp.bulk(out, ascii("FUNCTION"));
-        Resp.bulk(out, RESTORE);
-        Resp.header(out, '$', value.payloadLength());
+    void writeFunctions(RawValue value, RestoreEncoding stamp) throws IOException {
+        ByteBuf out = currentBatch(value.startPosition()).beginCommand(value.startPosition());
+        Resp.writeHeader(out, '*', 4);
+        Resp.writeBulk(out, ascii("FUNCTION"));
+        Resp.writeBulk(out, RESTORE);
+        Resp.writeHeader(out, '$', value.payloadLength());
         value.writePayload(out, stamp);
-        Resp.end(out);
-        Resp.bulk(out, REPLACE);
+        Resp.writeCrlf(out);
+        Resp.writeBulk(out, REPLACE);
     }
 
-    private SnapshotBatch gathered(long place) {
-        SnapshotBatch batch = gathering;
+    private SnapshotBatch currentBatch(long position) {
+        SnapshotBatch batch = openBatch;
         if (batch == null) {
-            // Several batches fit into the room, so that the target need not wait for the next one.
-            batchBytes = Math.min(BATCH_BYTES, primary.room() / 4);
-            batch = new SnapshotBatch(primary, place, batchBytes + batchBytes / 4, mayLackKeys);
-            gathering = batch;
+            // Several batches fit into the node's in-flight budget, so the target need not wait for the next one.
+            batchBytes = Math.min(MAX_BATCH_BYTES, primary.maxInFlightBytes() / 4);
+            batch = new SnapshotBatch(primary, position, batchBytes + batchBytes / 4, ignoresMissingKeys);
+            openBatch = batch;
         }
         return batch;
     }
 
-    private void select(long place, int database) {
-        if (selected != database) {
-            selected = database;
-            CommandWords.select(database).writeTo(gathered(place).command(place));
+    private void select(long position, int database) {
+        if (selectedDatabase != database) {
+            selectedDatabase = database;
+            RespCommand.select(database).writeTo(currentBatch(position).beginCommand(position));
         }
     }
 
     private void flush() throws RetryLaterException, InterruptedException {
-        SnapshotBatch batch = gathering;
+        SnapshotBatch batch = openBatch;
         if (batch != null) {
-            gathering = null;
-            ByteBuf part = batch.part();
+            openBatch = null;
+            ByteBuf part = batch.takeBuffer();
             batch.discard();
-            forgetAnswered();
-            sent.add(batch);
-            primary.send(part, batch.count(), batch);
+            removeCompletedBatches();
+            inFlight.add(batch);
+            primary.send(part, batch.commandCount(), batch);
         }
     }
 
     /** Sends all, selects database 0 again, and waits until everything has been answered. */
-    public void end(long place) throws RetryLaterException, InterruptedException {
-        select(place, 0);
+    public void flushAndAwait(long position) throws RetryLaterException, InterruptedException {
+        select(position, 0);
         flush();
         primary.drain();
     }
 
     /** Releases the unsent bytes. */
     public void discard() {
-        if (gathering != null) {
-            gathering.discard();
+        if (openBatch != null) {
+            openBatch.discard();
         }
     }
 
-    /** The position in the snapshot before which all commands are answered; {@code place} if none is outstanding. */
-    long answered(long place) {
-        forgetAnswered();
-        SnapshotBatch first = sent.isEmpty() ? gathering : sent.peek();
-        return first == null ? place : Math.min(place, first.from());
+    /** The position before which all commands are acknowledged; {@code position} if none is outstanding. */
+    long acknowledgedPosition(long position) {
+        removeCompletedBatches();
+        SnapshotBatch first = inFlight.isEmpty() ? openBatch : inFlight.peek();
+        return first == null ? position : Math.min(position, first.startPosition());
     }
 
-    private void forgetAnswered() {
-        while (!sent.isEmpty() && sent.peek().isDone()) {
-            sent.remove();
+    private void removeCompletedBatches() {
+        while (!inFlight.isEmpty() && inFlight.peek().isDone()) {
+            inFlight.remove();
         }
     }
 }

@@ -1,53 +1,54 @@
 package dev.lockstep.sync.internal.apply;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A command for one database of the target, with the reply that an equal target gives. */
-public record TargetCommand(int database, CommandWords words, ExpectedReply expected) {
+/** A command to run in one database of the target, with the reply that is expected if the target's data equals the source's. */
+public record TargetCommand(int database, RespCommand args, ExpectedReply expected) {
 
     /**
      * A reply that shows that the target differs.
      *
-     * @param why as text for the user
+     * @param reason as text for the user
      * @param lacksField whether a field of a hash is missing, which the source may have lacked too
      */
-    public record Mismatch(String why, boolean lacksField) {
-        public Mismatch(String why) {
-            this(why, false);
+    public record Mismatch(String reason, boolean lacksField) {
+        public Mismatch(String reason) {
+            this(reason, false);
         }
     }
 
-    public int bytes() {
-        return words.bytes();
+    public int sizeBytes() {
+        return args.totalBytes();
     }
 
-    /** For messages. A command of a module is taken to begin with its key. */
+    /** The command's first key, for messages. For a module command, the first argument is assumed to be the key. */
     public DatabaseKey firstKey() {
-        ReplicatedCommand known = ReplicatedCommand.of(words);
-        int[] places = known == null ? new int[0] : known.keys().ifAny(words);
-        return DatabaseKey.of(database, words.bytes(places.length > 0 ? places[0] : Math.min(1, words.count() - 1)));
+        ReplicatedCommand type = ReplicatedCommand.of(args);
+        int[] keyIndexes = type == null ? new int[0] : type.keyPositions().indexesOrEmpty(args);
+        return DatabaseKey.of(
+                database, args.bytes(keyIndexes.length > 0 ? keyIndexes[0] : Math.min(1, args.argCount() - 1)));
     }
 
-    /** Null if an equal target may give this reply. */
-    public @Nullable Mismatch mismatch(Reply reply) {
+    /** Returns how the reply shows that the target differs from the source; null if it is as expected. */
+    public @Nullable Mismatch checkReply(Reply reply) {
         if (reply instanceof Reply.Failure failure) {
             return new Mismatch(failure.text());
         }
         if (reply instanceof Reply.Count number) {
-            return expected.allows(number.value()) ? null : new Mismatch("it changed nothing");
+            return expected.allowsInteger(number.value()) ? null : new Mismatch("it changed nothing");
         }
         if (reply instanceof Reply.Nil) {
             return expected.allowsNull() ? null : new Mismatch("it found nothing");
         }
-        if (reply instanceof Reply.Many many) {
-            List<Reply> elements = many.elements();
-            if (elements.contains(Reply.Nil.NIL) && words.is(0, "XCLAIM")) {
+        if (reply instanceof Reply.Many array) {
+            List<Reply> elements = array.elements();
+            if (elements.contains(Reply.Nil.NIL) && args.argEquals(0, "XCLAIM")) {
                 return new Mismatch("it keeps a deleted entry pending");
             }
             int positive = (int) elements.stream()
@@ -56,6 +57,7 @@ public record TargetCommand(int database, CommandWords words, ExpectedReply expe
             if (expected.allowsArray(elements.size(), positive)) {
                 return null;
             }
+            // The commands for hash field expiry return -2 for a missing field.
             boolean lacksField = elements.contains(new Reply.Count(-2));
             return new Mismatch(lacksField ? "it has no such field" : "it changed nothing", lacksField);
         }

@@ -2,17 +2,17 @@ package dev.lockstep.sync.internal.apply;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.StuckKeys;
-import dev.lockstep.sync.internal.sink.TargetNode;
-import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.LargeKeyFailures;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -25,36 +25,38 @@ import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Puts whole values in place at the target, and deletes the keys that have none. Confined to one thread. */
+/**
+ * Writes values that were read from the source with DUMP to the target, and deletes the keys that the source lacks. Confined to one thread.
+ */
 public final class ValueWriter {
-    /* The values go in pipelines: with a round trip for each key, a distant target falls behind a source that keeps changing them. */
+    /* Writes are pipelined: with one round trip per key, a high-latency target would fall behind a source that keeps changing them. */
 
     /** A rewritten value can be far larger than the one that was read, so the reader's limit does not suffice. */
-    private static final long BATCH_BYTES = 32L << 20;
+    private static final long MAX_BATCH_BYTES = 32L << 20;
 
     /**
      * @param key as the target names it
      * @param payload as the source's DUMP gives it; null if there is no such key
-     * @param expireAt milliseconds since 1970; -1 if it does not expire
+     * @param expireAtMillis milliseconds since 1970; -1 if it does not expire
      */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
-    public record Value(DatabaseKey key, byte @Nullable [] payload, long expireAt) {}
+    public record Value(DatabaseKey key, byte @Nullable [] payload, long expireAtMillis) {}
 
-    private record Write(DatabaseKey key, TargetNode primary, CommandWords command) {}
+    private record Write(DatabaseKey key, TargetNode primary, RespCommand command) {}
 
     private final TargetNodes target;
     private final CopyContext context;
-    private final LargeValues large;
+    private final LargeValueWriter largeValues;
 
     public ValueWriter(TargetNodes target, CopyContext context) {
         this.target = target;
         this.context = context;
-        this.large = new LargeValues(target, context.selection());
+        this.largeValues = new LargeValueWriter(target, context.selection());
     }
 
     /** Removes the parts of large values that an earlier attempt has left in these slots of the source. */
     public void removeLeftovers(IntPredicate slots) throws RetryLaterException, InterruptedException {
-        large.removeLeftovers(slots);
+        largeValues.removeLeftovers(slots);
     }
 
     /** Returns when the target has answered all, so that no later value of a key can overtake these. */
@@ -63,16 +65,16 @@ public final class ValueWriter {
         long bytes = 0;
         for (Value value : values) {
             Write write =
-                    new Write(value.key(), target.of(KeySlot.of(value.key().bytes())), replacing(value));
-            if (large.isTooLarge(write.primary(), write.command())) {
-                large.put(value.key(), Objects.requireNonNull(value.payload()), value.expireAt(), context);
+                    new Write(value.key(), target.nodeOf(KeySlot.of(value.key().bytes())), restoreOrUnlink(value));
+            if (largeValues.isTooLarge(write.primary(), write.command())) {
+                largeValues.put(value.key(), Objects.requireNonNull(value.payload()), value.expireAtMillis(), context);
                 continue;
             }
             byDatabase
-                    .computeIfAbsent(value.key().database(), none -> new ArrayList<>())
+                    .computeIfAbsent(value.key().database(), ignored -> new ArrayList<>())
                     .add(write);
-            bytes += write.command().bytes();
-            if (bytes >= BATCH_BYTES) {
+            bytes += write.command().totalBytes();
+            if (bytes >= MAX_BATCH_BYTES) {
                 send(byDatabase);
                 byDatabase.clear();
                 bytes = 0;
@@ -82,40 +84,42 @@ public final class ValueWriter {
     }
 
     private void send(Map<Integer, List<Write>> byDatabase) throws RetryLaterException, InterruptedException {
-        // Only a single node has several databases. If it refuses one, no key may follow.
-        ServerConnection single = target.of(0).connection();
-        int selected = 0;
-        for (Map.Entry<Integer, List<Write>> each : byDatabase.entrySet()) { // database 0 comes first
-            selected = each.getKey();
-            single.enter(selected);
-            sendSelected(each.getValue());
+        // Only a non-cluster target has several databases. If it refuses a SELECT, no key may be sent after it.
+        ServerConnection connection = target.nodeOf(0).connection();
+        int selectedDatabase = 0;
+        for (Map.Entry<Integer, List<Write>> entry : byDatabase.entrySet()) { // database 0 comes first
+            selectedDatabase = entry.getKey();
+            connection.selectDatabase(selectedDatabase);
+            sendToSelectedDatabase(entry.getValue());
         }
-        single.leave(selected);
+        connection.resetDatabase(selectedDatabase);
     }
 
-    private void sendSelected(List<Write> writes) throws RetryLaterException, InterruptedException {
+    private void sendToSelectedDatabase(List<Write> writes) throws RetryLaterException, InterruptedException {
         Map<TargetNode, List<Write>> batches = writes.stream().collect(Collectors.groupingBy(Write::primary));
-        Map<TargetNode, CompletableFuture<List<Reply>>> sent = new HashMap<>();
-        Map<TargetNode, List<Runnable>> carried = new HashMap<>();
+        Map<TargetNode, CompletableFuture<List<Reply>>> pendingReplies = new HashMap<>();
+        Map<TargetNode, List<Runnable>> largeWriteCompletions = new HashMap<>();
         for (Write write : writes) {
-            if (write.command().bytes() >= StuckKeys.LARGE_BYTES) {
-                carried.computeIfAbsent(write.primary(), none -> new ArrayList<>())
-                        .add(write.primary().carry(write.key(), write.command().bytes()));
+            if (write.command().totalBytes() >= LargeKeyFailures.LARGE_BYTES) {
+                largeWriteCompletions
+                        .computeIfAbsent(write.primary(), ignored -> new ArrayList<>())
+                        .add(write.primary()
+                                .trackLargeWrite(write.key(), write.command().totalBytes()));
             }
         }
-        batches.forEach((primary, batch) -> sent.put(
+        batches.forEach((primary, batch) -> pendingReplies.put(
                 primary,
                 primary.connection().sendAll(batch.stream().map(Write::command).toList())));
         for (Map.Entry<TargetNode, List<Write>> batch : batches.entrySet()) {
             TargetNode primary = batch.getKey();
-            List<Reply> replies = primary.connection().awaitAll(Objects.requireNonNull(sent.get(primary)));
-            carried.getOrDefault(primary, List.of()).forEach(Runnable::run);
+            List<Reply> replies = primary.connection().awaitAll(Objects.requireNonNull(pendingReplies.get(primary)));
+            largeWriteCompletions.getOrDefault(primary, List.of()).forEach(Runnable::run);
             for (int i = 0; i < replies.size(); i++) {
                 if (replies.get(i) instanceof Reply.Failure failure) {
-                    throw failure.retryOrStop(
-                            primary.node() + " of the target refused the "
+                    throw failure.toRetryOrThrow(
+                            primary.address() + " of the target refused the "
                                     + batch.getValue().get(i).key() + ": " + failure.text()
-                                    + LargeValues.advice(failure.text()),
+                                    + LargeValueWriter.errorHint(failure.text()),
                             ". Remove the cause, or leave the key out with --exclude");
                 }
             }
@@ -123,16 +127,17 @@ public final class ValueWriter {
     }
 
     /** @throws OperatorNeededException if the target cannot hold the value; the message names the key */
-    private CommandWords replacing(Value value) {
+    private RespCommand restoreOrUnlink(Value value) {
         byte[] key = value.key().bytes();
         byte[] payload = value.payload();
         if (payload == null) {
-            return CommandWords.of(ascii("UNLINK"), key);
+            return RespCommand.of(ascii("UNLINK"), key);
         }
-        byte[] at = ascii(Long.toString(Math.max(0, value.expireAt())));
+        byte[] expiryArg = ascii(Long.toString(Math.max(0, value.expireAtMillis())));
         try {
-            byte[] form = DumpPayload.forTarget(payload, context.targetFormat(), context.losses(), context.leftOut());
-            return CommandWords.of(ascii("RESTORE"), key, at, form, ascii("REPLACE"), ascii("ABSTTL"));
+            byte[] converted =
+                    DumpPayload.forTarget(payload, context.targetFormat(), context.allowedLosses(), context.warnings());
+            return RespCommand.of(ascii("RESTORE"), key, expiryArg, converted, ascii("REPLACE"), ascii("ABSTTL"));
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException("The " + value.key() + " cannot be copied: " + e.getMessage(), e);
         }

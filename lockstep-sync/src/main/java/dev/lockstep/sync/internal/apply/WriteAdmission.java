@@ -1,26 +1,26 @@
 package dev.lockstep.sync.internal.apply;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.sink.TargetNode;
-import dev.lockstep.sync.internal.rdb.Conversion;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.rdb.ConvertedValue;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import java.io.IOException;
 
-/** Is asked before the writes of a snapshot, and ends the copy by throwing if a node has no memory for them. */
+/** A memory check that runs before each write of a snapshot. It throws, ending the load, if the target node has no memory for the write. */
 public interface WriteAdmission {
 
-    /** Sends the caller's gathered requests for the node, and waits for all replies. */
+    /** Sends the caller's buffered requests to the node, and waits for all replies. */
     interface Drain {
         void run() throws RetryLaterException, InterruptedException;
     }
 
     /** The other methods may be skipped for a node for which this is false. */
-    boolean watches(TargetNode primary);
+    boolean appliesTo(TargetNode primary);
 
     /** Returns false if the value must be written in parts, each of which is admitted by itself. */
-    boolean admitValue(TargetNode primary, int nameLength, Conversion value, Drain drain)
+    boolean admitValue(TargetNode primary, int nameLength, ConvertedValue value, Drain drain)
             throws IOException, RetryLaterException, InterruptedException;
 
-    void admitCommand(TargetNode primary, CommandWords words, Drain drain)
+    void admitCommand(TargetNode primary, RespCommand command, Drain drain)
             throws RetryLaterException, InterruptedException;
 }

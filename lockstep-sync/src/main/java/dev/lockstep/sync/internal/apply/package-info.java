@@ -1,7 +1,6 @@
 /**
- * Puts snapshots, values and commands into a target, for copies and for loads.
- *
- * <p>Does not know where they come from.
+ * Writes snapshots, values and commands to a target deployment. Shared by live copies and file loads, and independent of where the data
+ * comes from.
  */
 @NullMarked
 package dev.lockstep.sync.internal.apply;

@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.BackupState.Gap;
-import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
@@ -30,87 +30,96 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A backup as it was when it was opened. It writes nothing and takes no lock, so a backup may be running. Opening compares the sizes of
- * files, but not their checksums. Every method throws {@link OperatorNeededException} if the folder cannot be read. Immutable.
+ * A read-only view of a backup folder at the time it was opened. Immutable.
+ *
+ * <p>A <em>run</em> is a shard's snapshot and the writes after it. A <em>moment</em> records the replication positions of all shards at one
+ * time, and is restorable if runs contain them all. Periodic moments are recorded every second; named ones on request ("exact") or before a
+ * key loss.
+ *
+ * <p>This takes no lock, so a backup may be running. Opening checks file sizes, but not checksums. Every method throws
+ * {@link OperatorNeededException} if the folder cannot be read.
  */
 public final class BackupFolder {
     /**
-     * Sound moments by the clock without a gap, until each shard has a new snapshot.
+     * A gapless range of restorable periodic moments, which ends when every shard has a new snapshot.
      *
-     * @param bytes that a restore of the last one reads, unpacked
+     * @param bytes the uncompressed bytes read by a restore of the last moment
      */
     public record Period(RecordedMoment first, RecordedMoment last, long bytes) {}
 
     /**
-     * A sound moment that has a name.
+     * A restorable moment with a name.
      *
-     * @param incident null if it is an exact one
-     * @param isPinned whether it stays beyond the retention
+     * @param incident the key loss that it precedes; null for an exact moment
+     * @param isPinned whether it is kept beyond the retention period
      */
-    public record Named(
+    public record NamedMoment(
             String name, RecordedMoment moment, @Nullable RecordedIncident incident, boolean isPinned) {}
 
     private final Path folder;
-    private final FolderReader files;
+    private final BackupMetadataReader metadata;
     private final Timeline timeline;
 
-    private BackupFolder(Path folder, Map<Path, MomentFile> alreadyRead, Set<Path> damagedFiles) throws IOException {
+    private BackupFolder(Path folder, Map<Path, MomentFile> cachedMomentFiles, Set<Path> damagedFiles)
+            throws IOException {
         this.folder = folder;
-        this.files = new FolderReader(folder, alreadyRead, damagedFiles);
-        this.timeline = timeline(Run::holds, files.byClock);
+        this.metadata = new BackupMetadataReader(folder, cachedMomentFiles, damagedFiles);
+        this.timeline = timeline(BackupRun::contains, metadata.periodicMomentFiles);
     }
 
-    /** Whether this is the folder of a backup, of whatever format, even one that has lost its head. */
-    public static boolean isOne(Path folder) {
+    /** Whether this is a backup folder of any format, even one that has lost its header file. */
+    public static boolean isBackup(Path folder) {
         try {
-            return Files.isRegularFile(folder.resolve(FolderHead.FILE))
-                    || (Files.isDirectory(folder.resolve(MomentFile.CLOCK))
-                            && !Serial.in(folder, Run.SHARD).isEmpty());
+            return Files.isRegularFile(folder.resolve(BackupHeader.FILE_NAME))
+                    || (Files.isDirectory(folder.resolve(MomentFile.PERIODIC_FOLDER))
+                            && !FileId.listFiles(folder, BackupRun.SHARD_PREFIX).isEmpty());
         } catch (IOException e) {
             return false;
         }
     }
 
-    /** Whether it is known that this is no backup. A folder that may not be read is neither this nor {@link #isOne}. */
-    public static boolean isAbsent(Path folder) {
-        return !isOne(folder) && (Files.notExists(folder.resolve(FolderHead.FILE)) || Files.isRegularFile(folder));
+    /** For a folder without read permission, both this and {@link #isBackup} are false. */
+    public static boolean isKnownNotBackup(Path folder) {
+        return !isBackup(folder)
+                && (Files.notExists(folder.resolve(BackupHeader.FILE_NAME)) || Files.isRegularFile(folder));
     }
 
     public static BackupFolder open(Path folder) {
         return open(folder, Map.of(), Set.of());
     }
 
-    /** The folder as it is now. It does not read the files of moments again that have kept their sizes. */
+    /** Returns a current view. Moment files whose size is unchanged are not parsed again. */
     public BackupFolder reopen() {
         return open(folder, momentFiles().stream().collect(Collectors.toMap(MomentFile::path, file -> file)), Set.of());
     }
 
-    /** The folder as it is once these files of data count as damaged. */
+    /** Returns a view that treats these data files as damaged. */
     public BackupFolder withDamaged(Collection<Path> damagedFiles) {
         return damagedFiles.isEmpty()
                 ? this
                 : open(
                         folder,
                         Map.of(),
-                        Stream.concat(files.damagedFiles.stream(), damagedFiles.stream())
+                        Stream.concat(metadata.damagedFiles.stream(), damagedFiles.stream())
                                 .collect(Collectors.toSet()));
     }
 
-    /** The latest sound moment that is not after the time of another. */
+    /** The time of the latest restorable moment at or before the given moment. */
     public Optional<Instant> latestUpTo(Instant moment) {
-        return timeline.reachableByTime()
-                .filter(one -> !one.first().time().isAfter(moment))
-                .map(one -> one.last().time().isBefore(moment) ? one.last().time() : moment)
+        return timeline.selectableByTime()
+                .filter(segment -> !segment.first().time().isAfter(moment))
+                .map(segment ->
+                        segment.last().time().isBefore(moment) ? segment.last().time() : moment)
                 .max(Comparator.naturalOrder());
     }
 
-    private static BackupFolder open(Path folder, Map<Path, MomentFile> alreadyRead, Set<Path> damagedFiles) {
-        if (isAbsent(folder)) {
-            throw new OperatorNeededException(folder + " is no backup: it has no file " + FolderHead.FILE
+    private static BackupFolder open(Path folder, Map<Path, MomentFile> cachedMomentFiles, Set<Path> damagedFiles) {
+        if (isKnownNotBackup(folder)) {
+            throw new OperatorNeededException(folder + " is no backup: it has no file " + BackupHeader.FILE_NAME
                     + ". Name the folder that lockstep backup got as --dir");
         }
         try {
-            return new BackupFolder(folder, alreadyRead, damagedFiles);
+            return new BackupFolder(folder, cachedMomentFiles, damagedFiles);
         } catch (IOException e) {
             throw unreadable(folder, e);
         }
@@ -123,89 +132,102 @@ public final class BackupFolder {
 
     public BackupState state() {
         return new BackupState(
-                files.head.deployment(),
+                metadata.header.deployment(),
                 oldestTime(),
                 latestTime(),
-                timeline.exact()
+                timeline.exactSegments()
                         .map(exact -> new BackupState.Moment(
                                 exact.file().name(), exact.last().time()))
                         .toList(),
                 gaps(),
-                bytes(),
+                totalBytes(),
                 damage());
     }
 
-    /** How long moments are kept; empty if the folder does not know. */
-    public Optional<Duration> keep() {
-        return Optional.ofNullable(files.head.keep());
+    /** How long moments are kept; empty if the folder does not record it. */
+    public Optional<Duration> retention() {
+        return Optional.ofNullable(metadata.header.retention());
     }
 
-    /** A moment that is pinned does not count. */
+    /** The time of the oldest restorable moment, ignoring pinned ones. */
     public Optional<Instant> oldestTime() {
-        return timeline.reachableByTime().map(one -> one.first().time()).min(Comparator.naturalOrder());
+        return timeline.selectableByTime()
+                .map(segment -> segment.first().time())
+                .min(Comparator.naturalOrder());
     }
 
     public Optional<Instant> latestTime() {
-        return timeline.latest().map(one -> one.last().time());
+        return timeline.latest().map(segment -> segment.last().time());
     }
 
-    /** The time of the latest sound moment by the clock, if this process has taken it. Its time cannot prove that. */
-    public Optional<Instant> latestOf(Serial session) {
-        return timeline.lastByClock()
-                .filter(one -> one.file().serial().tag().equals(session.tag()))
-                .map(one -> one.last().time());
+    /**
+     * The time of the latest restorable periodic moment, if the given process recorded it. Only the file ID can show that, not the time.
+     */
+    public Optional<Instant> latestTimeOfSession(FileId sessionId) {
+        return timeline.lastPeriodic()
+                .filter(segment -> segment.file().id().tag().equals(sessionId.tag()))
+                .map(segment -> segment.last().time());
     }
 
     /** Oldest first. */
-    public List<Named> named() {
-        List<Timeline.Stretch> pinned = Retention.pinned(timeline);
-        return timeline.named().stream()
-                .map(one -> new Named(
-                        timeline.uniqueName(one), one.last(), one.file().incident(), pinned.contains(one)))
+    public List<NamedMoment> namedMoments() {
+        List<Timeline.Segment> pinned = Retention.pinned(timeline);
+        return timeline.namedSegments().stream()
+                .map(segment -> new NamedMoment(
+                        timeline.uniqueName(segment),
+                        segment.last(),
+                        segment.file().incident(),
+                        pinned.contains(segment)))
                 .toList();
     }
 
-    /** The last sound moment by the clock that meets a condition. In each file, the moments that meet it must come first. */
-    public Optional<RecordedMoment> lastBefore(BiPredicate<RecordedMoment, List<Run>> isBefore) throws IOException {
-        List<Timeline.Stretch> all = timeline.stretches();
-        for (int i = all.size() - 1; i >= 0; i--) {
-            Timeline.Stretch one = all.get(i);
-            if (isBefore.test(one.first(), one.runs())) {
-                return one.moments().stream()
-                        .filter(moment -> isBefore.test(moment, one.runs()))
+    /** Finds the last restorable periodic moment that meets a condition. In each file, the matching moments must come first. */
+    public Optional<RecordedMoment> findLastMoment(BiPredicate<RecordedMoment, List<BackupRun>> condition)
+            throws IOException {
+        List<Timeline.Segment> segments = timeline.periodicSegments();
+        for (int i = segments.size() - 1; i >= 0; i--) {
+            Timeline.Segment segment = segments.get(i);
+            if (condition.test(segment.first(), segment.runs())) {
+                return segment.readMoments().stream()
+                        .filter(moment -> condition.test(moment, segment.runs()))
                         .reduce((earlier, later) -> later);
             }
         }
         return Optional.empty();
     }
 
-    /** The moment by the clock with this time, or else the last sound one before it. The key count decides if the clock was set back. */
+    /**
+     * Finds the periodic moment with this time, or else the last restorable one before it. The key count disambiguates if the clock was set
+     * back.
+     */
     public Optional<RecordedMoment> momentOrEarlier(Instant time, long keys) throws IOException {
-        for (Timeline.Stretch one : timeline.stretches()) {
-            if (!time.isBefore(one.first().time()) && !time.isAfter(one.last().time())) {
-                for (RecordedMoment moment : one.moments()) {
-                    if (moment.time().equals(time) && moment.keys() == keys) {
+        for (Timeline.Segment segment : timeline.periodicSegments()) {
+            if (!time.isBefore(segment.first().time())
+                    && !time.isAfter(segment.last().time())) {
+                for (RecordedMoment moment : segment.readMoments()) {
+                    if (moment.time().equals(time) && moment.keyCount() == keys) {
                         return Optional.of(moment);
                     }
                 }
             }
         }
-        return lastBefore((moment, runs) -> !moment.time().isAfter(time));
+        return findLastMoment((moment, runs) -> !moment.time().isAfter(time));
     }
 
     /**
-     * Passes on the sound moments by the clock since a time, in the order in which they were taken.
+     * Replays the restorable periodic moments since a time, in recording order.
      *
-     * @param allSince files that end before this time give only one in {@code stride} moments
+     * @param unsampledSince files that end before this time yield only one in {@code stride} moments
      */
-    public void replay(Instant since, Instant allSince, int stride, Consumer<RecordedMoment> consumer)
+    public void replay(Instant since, Instant unsampledSince, int stride, Consumer<RecordedMoment> consumer)
             throws IOException {
-        for (Timeline.Stretch one : timeline.stretches()) {
-            Instant first =
-                    one.first().time().isBefore(since) ? since : one.first().time();
-            Instant last = one.last().time();
+        for (Timeline.Segment segment : timeline.periodicSegments()) {
+            Instant first = segment.first().time().isBefore(since)
+                    ? since
+                    : segment.first().time();
+            Instant last = segment.last().time();
             if (!last.isBefore(since)) {
-                one.file().sampled(last.isBefore(allSince) ? stride : 1).moments().stream()
+                segment.file().readSampled(last.isBefore(unsampledSince) ? stride : 1).moments().stream()
                         .filter(moment ->
                                 !moment.time().isBefore(first) && !moment.time().isAfter(last))
                         .forEach(consumer);
@@ -213,91 +235,99 @@ public final class BackupFolder {
         }
     }
 
-    /** The runs that the latest sound moment by the clock needs. */
+    /** The runs that the latest restorable periodic moment needs. */
     public List<Path> latestRuns() {
-        return timeline.lastByClock().stream()
-                .flatMap(one -> one.runs().stream())
-                .map(Run::folder)
+        return timeline.lastPeriodic().stream()
+                .flatMap(segment -> segment.runs().stream())
+                .map(BackupRun::folder)
                 .toList();
     }
 
-    /** Whether a moment has this name, sound or not. */
-    public boolean hasName(String name) {
-        return files.named.stream().anyMatch(file -> file.name().equals(name));
+    /** Whether a moment has this name, restorable or not. */
+    public boolean hasMomentNamed(String name) {
+        return metadata.namedMomentFiles.stream().anyMatch(file -> file.name().equals(name));
     }
 
     /** In the order in which they were taken. */
     public List<Period> periods() {
         List<Period> periods = new ArrayList<>();
-        List<Run> before = List.of();
-        for (Timeline.Stretch one : timeline.stretches()) {
-            boolean goesOn = one.gap() == null && !Collections.disjoint(one.runs(), before);
-            RecordedMoment first = goesOn ? periods.remove(periods.size() - 1).first : one.first();
-            periods.add(new Period(first, one.last(), 0));
-            before = goesOn ? before : one.runs();
+        List<BackupRun> periodRuns = List.of();
+        for (Timeline.Segment segment : timeline.periodicSegments()) {
+            boolean continuesPeriod = segment.gapReason() == null && !Collections.disjoint(segment.runs(), periodRuns);
+            RecordedMoment first = continuesPeriod ? periods.remove(periods.size() - 1).first : segment.first();
+            periods.add(new Period(first, segment.last(), 0));
+            periodRuns = continuesPeriod ? periodRuns : segment.runs();
         }
         return periods.stream()
-                .map(period -> new Period(period.first, period.last, timeline.bytesOf(period.last)))
+                .map(period -> new Period(period.first, period.last, timeline.bytesToRestore(period.last)))
                 .toList();
     }
 
-    /** The gaps between the moments by the clock, oldest first. The last one ends at no sound moment if writes have stopped arriving. */
+    /**
+     * The gaps between periodic moments, oldest first. If writes have stopped arriving, the last gap ends at a moment that is not
+     * restorable.
+     */
     public List<Gap> gaps() {
         List<Gap> gaps = new ArrayList<>();
-        List<Timeline.Stretch> all = timeline.stretches();
-        for (int i = 1; i < all.size(); i++) {
-            String why = all.get(i).gap();
-            if (why != null) {
-                gaps.add(
-                        new Gap(all.get(i - 1).last().time(), all.get(i).first().time(), why));
+        List<Timeline.Segment> segments = timeline.periodicSegments();
+        for (int i = 1; i < segments.size(); i++) {
+            String reason = segments.get(i).gapReason();
+            if (reason != null) {
+                gaps.add(new Gap(
+                        segments.get(i - 1).last().time(),
+                        segments.get(i).first().time(),
+                        reason));
             }
         }
         Instant lastTaken = lastMomentTime();
         latestTime()
-                .filter(latest -> lastTaken.isAfter(latest.plus(MomentLimits.LONGEST_DELAY)))
-                .ifPresent(latest -> gaps.add(new Gap(latest, lastTaken, Timeline.NO_DATA)));
+                .filter(latest -> lastTaken.isAfter(latest.plus(MomentLimits.MAX_WRITE_DELAY)))
+                .ifPresent(latest -> gaps.add(new Gap(latest, lastTaken, Timeline.MISSING_WRITES_REASON)));
         return gaps;
     }
 
-    /** The time of the last moment by the clock, sound or not. */
+    /** The time of the last periodic moment, restorable or not. */
     Instant lastMomentTime() {
-        return files.byClock.isEmpty()
+        return metadata.periodicMomentFiles.isEmpty()
                 ? Instant.EPOCH
-                : files.byClock.get(files.byClock.size() - 1).last().time();
+                : metadata.periodicMomentFiles
+                        .get(metadata.periodicMomentFiles.size() - 1)
+                        .last()
+                        .time();
     }
 
     /** The runs whose index can be read, by shard and then oldest first. */
-    public List<Run> runs() {
-        return List.copyOf(files.runs);
+    public List<BackupRun> runs() {
+        return List.copyOf(metadata.runs);
     }
 
-    /** What is missing, has another size or cannot be parsed, each as a sentence that names the file. */
+    /** A message for each file that is missing, has the wrong size or cannot be parsed. */
     public List<String> damage() {
         return Stream.of(
-                        Stream.ofNullable(files.head.damage()),
-                        files.damage.stream().map(FolderReader.DamagedPath::text),
-                        files.runs.stream().flatMap(run -> Stream.ofNullable(run.damage())),
+                        Stream.ofNullable(metadata.header.damage()),
+                        metadata.damage.stream().map(BackupMetadataReader.DamagedPath::message),
+                        metadata.runs.stream().flatMap(run -> Stream.ofNullable(run.damage())),
                         timeline.damage().stream())
                 .flatMap(texts -> texts)
                 .distinct()
                 .toList();
     }
 
-    /** Whether a run has lost a file or is gone, so that writing to it adds no sound moment. */
-    public boolean isBroken(Path run) {
-        return files.damage.stream().anyMatch(damage -> damage.path().equals(run))
-                || files.runs.stream().anyMatch(one -> one.folder().equals(run) && one.damage() != null)
+    /** Whether a run is gone or has lost a file, so that appending to it makes no moment restorable. */
+    public boolean isRunBroken(Path run) {
+        return metadata.damage.stream().anyMatch(damage -> damage.path().equals(run))
+                || metadata.runs.stream()
+                        .anyMatch(candidate -> candidate.folder().equals(run) && candidate.damage() != null)
                 || Files.notExists(run);
     }
 
-    /** The size of all files, now. */
-    private long bytes() {
+    private long totalBytes() {
         long[] sum = {0};
         try {
             Files.walkFileTree(folder.toRealPath(), new SimpleFileVisitor<>() {
                 @Override
-                public FileVisitResult visitFile(Path file, BasicFileAttributes facts) {
-                    sum[0] += facts.size();
+                public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
+                    sum[0] += attributes.size();
                     return FileVisitResult.CONTINUE;
                 }
 
@@ -313,25 +343,27 @@ public final class BackupFolder {
     }
 
     /**
-     * Reads all lines of moments, and the open increments. Returns the files of each run, as far as their sizes are right.
+     * Fully reads the moment files and the open AOF files. Returns each run's files up to the first one with a wrong size.
      *
-     * @param damage learns of each damaged file that {@link #damage} does not know
+     * @param onDamage receives each damaged file that {@link #damage()} does not report
      */
-    public List<ServerFiles> examine(BiConsumer<Path, String> damage, Consumer<String> warnings) {
-        List<ServerFiles> all = new ArrayList<>();
+    public List<ServerFiles> checkAndListFiles(BiConsumer<Path, String> onDamage, Consumer<String> warnings) {
+        List<ServerFiles> runFiles = new ArrayList<>();
         try {
             for (MomentFile file : momentFiles()) {
                 try {
-                    Optional.ofNullable(file.all().damage()).ifPresent(text -> damage.accept(file.path(), text));
+                    Optional.ofNullable(file.readAll().damage()).ifPresent(text -> onDamage.accept(file.path(), text));
                 } catch (NoSuchFileException e) {
                     // a running backup has just deleted it
                 }
             }
-            for (Run run : files.runs) {
+            for (BackupRun run : metadata.runs) {
                 try {
-                    all.add(new ServerFiles(
-                            run.folder(), run.intactEnd() < 0 ? List.of() : run.upTo(run.intactEnd(), damage), null));
-                    Optional.ofNullable(run.wrongManifest()).ifPresent(warnings);
+                    runFiles.add(new ServerFiles(
+                            run.folder(),
+                            run.intactEndOffset() < 0 ? List.of() : run.filesUpTo(run.intactEndOffset(), onDamage),
+                            null));
+                    Optional.ofNullable(run.manifestProblem()).ifPresent(warnings);
                 } catch (NoSuchFileException e) {
                     // as above
                 }
@@ -339,15 +371,15 @@ public final class BackupFolder {
         } catch (IOException e) {
             throw unreadable(folder, e);
         }
-        return all;
+        return runFiles;
     }
 
-    /** Forces the files of the sound moments to the disk. A reader may see a moment before its writer has done that. */
+    /** Forces the files of the restorable moments to disk. A reader may see a moment before its writer has done so. */
     public void force() throws IOException {
-        for (Timeline.Stretch last : timeline.lastByClock().stream().toList()) {
+        for (Timeline.Segment last : timeline.lastPeriodic().stream().toList()) {
             PrivateFiles.force(last.file().path());
         }
-        for (Run run : files.runs) {
+        for (BackupRun run : metadata.runs) {
             run.force();
         }
     }
@@ -356,24 +388,25 @@ public final class BackupFolder {
         return folder;
     }
 
-    FolderHead head() {
-        return files.head;
+    BackupHeader header() {
+        return metadata.header;
     }
 
-    FolderReader files() {
-        return files;
+    BackupMetadataReader metadata() {
+        return metadata;
     }
 
     Timeline timeline() {
         return timeline;
     }
 
-    Timeline timeline(BiPredicate<Run, Position> holds, List<MomentFile> byClock) throws IOException {
-        return new Timeline(files.runs, holds, byClock, files.named);
+    Timeline timeline(BiPredicate<BackupRun, Position> runContains, List<MomentFile> periodicFiles) throws IOException {
+        return new Timeline(metadata.runs, runContains, periodicFiles, metadata.namedMomentFiles);
     }
 
-    /** All files of moments, sound or not. */
+    /** All moment files, restorable or not. */
     List<MomentFile> momentFiles() {
-        return Stream.concat(files.byClock.stream(), files.named.stream()).toList();
+        return Stream.concat(metadata.periodicMomentFiles.stream(), metadata.namedMomentFiles.stream())
+                .toList();
     }
 }

@@ -14,37 +14,40 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file of moments that follow each other without a gap, with the same histories. Immutable.
+ * A backup's text file of consecutive moments with the same replication IDs. A moment is a restore point: the replication offset of every
+ * shard at one time. Immutable.
  *
- * @param name of a named moment; empty for moments by the clock
- * @param gap why moments are missing before its first one; null if none are
- * @param incident null unless the backup has named this moment for one
- * @param last the last one when the file was read. Its slots may be those of the first; {@link #all} has the true ones
- * @param size of its whole lines. A last line without its end is being written, or was cut by a crash
- * @param damage of a line at its end, before which it then ends; null if there is none
+ * <p>Header lines {@code shard REPLICATION_ID SLOTS} are followed by one line per moment: {@code EPOCH_MILLIS OFFSET:KEYS ...}.
+ *
+ * @param name the name of a named moment; empty for the periodic moments recorded every second
+ * @param gapReason why moments are missing before the first one; null if none are
+ * @param incident the key loss that this named moment precedes; otherwise null
+ * @param last the last moment when the file was read. Its slots may be those of the first; {@link #readAll} returns the correct ones
+ * @param sizeBytes the length of the complete lines. An unterminated last line is being written, or was truncated by a crash
+ * @param damage describes a damaged line near the end, before which reading stopped; null if there is none
  */
 record MomentFile(
         Path path,
-        Serial serial,
+        FileId id,
         String name,
-        @Nullable String gap,
+        @Nullable String gapReason,
         @Nullable RecordedIncident incident,
         RecordedMoment first,
         RecordedMoment last,
-        long size,
+        long sizeBytes,
         @Nullable String damage) {
-    /** The folder of the moments by the clock, each file named by a serial. */
-    static final String CLOCK = "moments";
+    /** The folder of the periodic moments. Each file is named by its ID. */
+    static final String PERIODIC_FOLDER = "moments";
 
-    /** The folder of the named moments, each in a file {@code NAME@SERIAL}. */
-    static final String EXACT = "exact";
+    /** The folder of the named moments, each in a file {@code NAME@ID}. */
+    static final String NAMED_FOLDER = "exact";
 
     /** A name begins with a letter, so it is never taken for a time. */
-    static final Pattern NAME = Pattern.compile("[A-Za-z][A-Za-z0-9_.-]{0,63}(?<!\\.tmp)");
+    static final Pattern NAME_PATTERN = Pattern.compile("[A-Za-z][A-Za-z0-9_.-]{0,63}(?<!\\.tmp)");
 
-    static final String GAP = "gap ";
+    static final String GAP_PREFIX = "gap ";
 
-    private static final int FIRST_READ = 4 << 10;
+    private static final int INITIAL_READ_BYTES = 4 << 10;
 
     /** The moments of a file up to its first damage, which is null if there is none. */
     record Content(List<RecordedMoment> moments, @Nullable String damage) {}
@@ -55,79 +58,86 @@ record MomentFile(
      * @return null if it is of format 1, and has no moment
      * @throws IllegalArgumentException if it is damaged before its first moment ends
      */
-    static @Nullable MomentFile read(Path path, Serial serial, String name) throws IOException {
-        long size = Files.size(path);
-        CheckedText.requireSmall(size);
-        Lines head = new Lines(path, serial);
-        for (long most = FIRST_READ; head.moments.isEmpty(); most *= 8) {
-            head = new Lines(path, serial);
-            for (Iterator<String> lines =
-                            wholeLines(bytes(path, 0, Math.min(size, most))).iterator();
-                    lines.hasNext() && head.moments.isEmpty(); ) {
-                head.take(lines.next());
+    static @Nullable MomentFile read(Path path, FileId id, String name) throws IOException {
+        long sizeBytes = Files.size(path);
+        ChecksummedText.checkFileSize(sizeBytes);
+        LineParser parser = new LineParser(path, id);
+        for (long readBytes = INITIAL_READ_BYTES; parser.moments.isEmpty(); readBytes *= 8) {
+            parser = new LineParser(path, id);
+            for (Iterator<String> lines = completeLines(readLatin1(path, 0, Math.min(sizeBytes, readBytes)))
+                            .iterator();
+                    lines.hasNext() && parser.moments.isEmpty(); ) {
+                parser.parseLine(lines.next());
             }
-            if (head.moments.isEmpty() && most >= size) {
-                if (serial.isOfFormat1()) {
+            if (parser.moments.isEmpty() && readBytes >= sizeBytes) {
+                if (id.isFormat1()) {
                     return null;
                 }
                 throw new IllegalArgumentException("it has no moment"); // a writer creates it with its first moment
             }
         }
-        RecordedMoment first = head.moments.get(0);
-        long from = Math.max(0, size - FIRST_READ - 100L * first.shards().size());
-        String tail = bytes(path, from, size);
-        long wholeSize = from + tail.lastIndexOf('\n') + 1;
+        RecordedMoment first = parser.moments.get(0);
+        long from = Math.max(
+                0, sizeBytes - INITIAL_READ_BYTES - 100L * first.shards().size());
+        String tail = readLatin1(path, from, sizeBytes);
+        long completeBytes = from + tail.lastIndexOf('\n') + 1;
         try {
-            String line =
-                    wholeLines(tail).skip(1).reduce((earlier, later) -> later).orElse("");
-            if (Lines.isMoment(line)) {
-                head.take(line);
-                return new MomentFile(path, serial, name, head.gap, head.incident, first, head.last(), wholeSize, null);
+            String line = completeLines(tail)
+                    .skip(1)
+                    .reduce((earlier, later) -> later)
+                    .orElse("");
+            if (LineParser.isMoment(line)) {
+                parser.parseLine(line);
+                return new MomentFile(
+                        path, id, name, parser.gapReason, parser.incident, first, parser.last(), completeBytes, null);
             }
         } catch (IllegalArgumentException e) {
             // reading all lines, below, finds where the damage begins
         }
-        Content all = content(path, serial, size, 1);
-        RecordedMoment last = all.moments.isEmpty() ? first : all.moments.get(all.moments.size() - 1);
-        return new MomentFile(path, serial, name, head.gap, head.incident, first, last, wholeSize, all.damage);
+        Content content = readContent(path, id, sizeBytes, 1);
+        RecordedMoment last = content.moments.isEmpty() ? first : content.moments.get(content.moments.size() - 1);
+        return new MomentFile(
+                path, id, name, parser.gapReason, parser.incident, first, last, completeBytes, content.damage);
     }
 
     /** Reads all lines up to {@link #last}. */
-    Content all() throws IOException {
-        return content(path, serial, size, 1);
+    Content readAll() throws IOException {
+        return readContent(path, id, sizeBytes, 1);
     }
 
-    /** As {@link #all}, but parses only one in so many moments, and the last. */
-    Content sampled(int stride) throws IOException {
-        return content(path, serial, size, stride);
+    /** As {@link #readAll}, but parses only every {@code stride}th moment, and the last. */
+    Content readSampled(int stride) throws IOException {
+        return readContent(path, id, sizeBytes, stride);
     }
 
-    private static Content content(Path path, Serial serial, long size, int stride) throws IOException {
-        Lines lines = new Lines(path, serial);
+    private static Content readContent(Path path, FileId id, long sizeBytes, int stride) throws IOException {
+        LineParser parser = new LineParser(path, id);
         try {
             int sinceHeader = 0;
-            for (Iterator<String> all = wholeLines(bytes(path, 0, size)).iterator(); all.hasNext(); ) {
-                String line = all.next();
-                if (!Lines.isMoment(line)) {
+            for (Iterator<String> iterator =
+                            completeLines(readLatin1(path, 0, sizeBytes)).iterator();
+                    iterator.hasNext(); ) {
+                String line = iterator.next();
+                if (!LineParser.isMoment(line)) {
                     sinceHeader = 0;
-                    lines.take(line);
-                } else if (sinceHeader++ % stride == 0 || !all.hasNext()) {
-                    lines.take(line);
+                    parser.parseLine(line);
+                } else if (sinceHeader++ % stride == 0 || !iterator.hasNext()) {
+                    parser.parseLine(line);
                 }
             }
-            return new Content(lines.moments, null);
+            return new Content(parser.moments, null);
         } catch (IllegalArgumentException e) {
             return new Content(
-                    lines.moments,
+                    parser.moments,
                     path + " is damaged"
-                            + (lines.moments.isEmpty()
+                            + (parser.moments.isEmpty()
                                     ? ""
-                                    : " after " + lines.last().time()) + ": " + e.getMessage());
+                                    : " after " + parser.last().time()) + ": " + e.getMessage());
         }
     }
 
     /** One character for each byte. */
-    private static String bytes(Path path, long from, long to) throws IOException {
+    private static String readLatin1(Path path, long from, long to) throws IOException {
         try (InputStream in = Files.newInputStream(path)) {
             return in.skip(from) < from
                     ? ""
@@ -135,7 +145,7 @@ record MomentFile(
         }
     }
 
-    private static Stream<String> wholeLines(String bytes) {
+    private static Stream<String> completeLines(String bytes) {
         byte[] lines = bytes.substring(0, bytes.lastIndexOf('\n') + 1).getBytes(StandardCharsets.ISO_8859_1);
         return new String(lines, StandardCharsets.UTF_8)
                 .replaceFirst("^\uFEFF", "")
@@ -143,18 +153,18 @@ record MomentFile(
     }
 
     /** Parses the lines of a file in their order. */
-    private static final class Lines {
+    private static final class LineParser {
         private final String fileName;
         private final boolean haveChecksums;
         private final List<RecordedMoment> moments = new ArrayList<>();
-        private final List<RecordedMoment.Part> shards = new ArrayList<>();
+        private final List<RecordedMoment.ShardState> shards = new ArrayList<>();
         private boolean isAfterMoment;
-        private @Nullable String gap;
+        private @Nullable String gapReason;
         private @Nullable RecordedIncident incident;
 
-        Lines(Path path, Serial serial) {
+        LineParser(Path path, FileId id) {
             this.fileName = String.valueOf(path.getFileName());
-            this.haveChecksums = !serial.isOfFormat1();
+            this.haveChecksums = !id.isFormat1();
         }
 
         static boolean isMoment(String line) {
@@ -165,41 +175,41 @@ record MomentFile(
             return moments.get(moments.size() - 1);
         }
 
-        void take(String written) {
-            String line = haveChecksums ? CheckedText.withoutChecksum(written) : written;
+        void parseLine(String rawLine) {
+            String line = haveChecksums ? ChecksummedText.verifyAndStripChecksum(rawLine) : rawLine;
             if (isMoment(line)) {
-                moments.add(moment(line.split(" ", -1)));
+                moments.add(parseMoment(line.split(" ", -1)));
                 isAfterMoment = true;
             } else if (line.startsWith("shard ")) {
                 if (isAfterMoment) {
                     shards.clear();
                     isAfterMoment = false;
                 }
-                String[] words = CheckedText.words(line, 3);
-                shards.add(new RecordedMoment.Part(new Position(words[1], 0), ShardSlots.parse(words[2]), -1));
-            } else if (line.startsWith(GAP)) {
-                gap = line.substring(GAP.length());
-            } else if (line.startsWith(RecordedIncident.WORD)) {
+                String[] fields = ChecksummedText.splitFields(line, 3);
+                shards.add(new RecordedMoment.ShardState(new Position(fields[1], 0), ShardSlots.parse(fields[2]), -1));
+            } else if (line.startsWith(GAP_PREFIX)) {
+                gapReason = line.substring(GAP_PREFIX.length());
+            } else if (line.startsWith(RecordedIncident.LINE_PREFIX)) {
                 incident = RecordedIncident.parse(line, fileName);
-            } else if (incident != null && line.startsWith(RecordedIncident.CANDIDATE)) {
+            } else if (incident != null && line.startsWith(RecordedIncident.CANDIDATE_LINE_PREFIX)) {
                 incident = incident.withCandidate(line);
             }
         }
 
-        private RecordedMoment moment(String[] words) {
-            if (shards.isEmpty() || words.length != shards.size() + 1) {
+        private RecordedMoment parseMoment(String[] fields) {
+            if (shards.isEmpty() || fields.length != shards.size() + 1) {
                 throw new IllegalArgumentException(
-                        "a line has " + (words.length - 1) + " offsets for " + shards.size() + " shards");
+                        "a line has " + (fields.length - 1) + " offsets for " + shards.size() + " shards");
             }
-            List<RecordedMoment.Part> parts = new ArrayList<>();
-            for (RecordedMoment.Part like : shards) {
-                String[] numbers = words[parts.size() + 1].split(":", 2);
-                parts.add(new RecordedMoment.Part(
-                        new Position(like.position().history(), CheckedText.number(numbers[0])),
-                        like.slots(),
-                        numbers.length == 1 ? -1 : CheckedText.number(numbers[1], 1L << 40)));
+            List<RecordedMoment.ShardState> parts = new ArrayList<>();
+            for (RecordedMoment.ShardState template : shards) {
+                String[] offsetAndKeys = fields[parts.size() + 1].split(":", 2);
+                parts.add(new RecordedMoment.ShardState(
+                        new Position(template.position().history(), ChecksummedText.parseNumber(offsetAndKeys[0])),
+                        template.slots(),
+                        offsetAndKeys.length == 1 ? -1 : ChecksummedText.parseNumber(offsetAndKeys[1], 1L << 40)));
             }
-            RecordedMoment moment = new RecordedMoment(CheckedText.time(words[0]), parts);
+            RecordedMoment moment = new RecordedMoment(ChecksummedText.parseTime(fields[0]), parts);
             if (!moments.isEmpty()
                     && (moment.time().isBefore(last().time())
                             || parts.size() != last().shards().size())) {

@@ -11,118 +11,130 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the moments of a backup. Thread-safe. */
+/**
+ * Appends a backup's moments (restore points: the replication positions of all shards at one time) to its moment files. A new file starts
+ * after a gap, at a change of replication IDs, and at a size limit. Thread-safe.
+ */
 public final class MomentLog {
     /** The prefix of the names of the exact moments that {@code --moment-every} takes. */
-    public static final String AUTO = "auto";
+    public static final String AUTO_NAME_PREFIX = "auto";
 
-    private static final long MOST_BYTES = 4 << 20;
+    private static final long MAX_FILE_BYTES = 4 << 20;
 
-    private final Archive archive;
-    private @Nullable String gap = "the backup was not running";
-    private @Nullable Path file;
-    private Serial open;
-    private long bytes;
-    private @Nullable RecordedMoment last;
+    private final BackupArchive archive;
+    private @Nullable String pendingGapReason = "the backup was not running";
+    private @Nullable Path currentFile;
+    private FileId firstOpenId;
+    private long appendedBytes;
+    private @Nullable RecordedMoment lastMoment;
 
-    public MomentLog(Archive archive) {
+    public MomentLog(BackupArchive archive) {
         this.archive = archive;
-        this.open = archive.session();
+        this.firstOpenId = archive.sessionId();
     }
 
     /** Notes why this second has no moment. The next moment is written with that gap before it. */
-    public synchronized void miss(String why) {
-        gap = gap == null ? CheckedText.oneLine(why) : gap;
+    public synchronized void recordGap(String reason) {
+        pendingGapReason = pendingGapReason == null ? ChecksummedText.toSingleLine(reason) : pendingGapReason;
     }
 
-    /** Does not wait for the disk, which could delay the next moment. {@link #close} does. */
+    /** Appends a moment without an fsync, which could delay the next one. {@link #closeCurrentFile} syncs. */
     public synchronized void add(RecordedMoment moment) throws IOException {
-        RecordedMoment before = last;
-        if (before != null && !moment.time().isAfter(before.time())) {
-            miss("the clock was set back");
-        } else if (before != null && moment.time().isAfter(before.time().plus(MomentLimits.GAP_WHEN_WRITING))) {
-            miss("the backup or the source was too busy");
+        RecordedMoment previous = lastMoment;
+        if (previous != null && !moment.time().isAfter(previous.time())) {
+            recordGap("the clock was set back");
+        } else if (previous != null && moment.time().isAfter(previous.time().plus(MomentLimits.WRITER_GAP_THRESHOLD))) {
+            recordGap("the backup or the source was too busy");
         }
         try {
-            Path to = file;
-            if (to == null
-                    || before == null
-                    || gap != null
-                    || bytes > MOST_BYTES
-                    || !before.histories().equals(moment.histories())) {
-                begin(moment);
+            Path appendTo = currentFile;
+            if (appendTo == null
+                    || previous == null
+                    || pendingGapReason != null
+                    || appendedBytes > MAX_FILE_BYTES
+                    || !previous.replicationIds().equals(moment.replicationIds())) {
+                startFile(moment);
             } else {
-                String text = text(before.head().equals(moment.head()) ? List.of() : moment.head(), moment);
-                Files.writeString(to, text, StandardOpenOption.APPEND);
-                bytes += text.length();
+                String text = format(
+                        previous.headerLines().equals(moment.headerLines()) ? List.of() : moment.headerLines(), moment);
+                Files.writeString(appendTo, text, StandardOpenOption.APPEND);
+                appendedBytes += text.length();
             }
         } catch (IOException e) {
-            miss("the folder could not be written");
+            recordGap("the folder could not be written");
             throw e;
         }
-        gap = null;
-        last = moment;
+        pendingGapReason = null;
+        lastMoment = moment;
     }
 
-    private void begin(RecordedMoment moment) throws IOException {
-        close();
-        open = archive.newSerial(moment.time());
-        Path next =
-                PrivateFiles.folder(archive.folder().resolve(MomentFile.CLOCK)).resolve(open.toString());
-        PrivateFiles.replace(
-                next, text(with(gap == null ? List.of() : List.of(MomentFile.GAP + gap), moment.head()), moment));
-        file = next;
-        bytes = 0;
+    private void startFile(RecordedMoment moment) throws IOException {
+        closeCurrentFile();
+        firstOpenId = archive.nextFileId(moment.time());
+        Path next = PrivateFiles.createSubfolder(archive.folder().resolve(MomentFile.PERIODIC_FOLDER))
+                .resolve(firstOpenId.toString());
+        PrivateFiles.replaceAtomically(
+                next,
+                format(
+                        concat(
+                                pendingGapReason == null
+                                        ? List.of()
+                                        : List.of(MomentFile.GAP_PREFIX + pendingGapReason),
+                                moment.headerLines()),
+                        moment));
+        currentFile = next;
+        appendedBytes = 0;
     }
 
-    private static List<String> with(List<String> first, List<String> lines) {
+    private static List<String> concat(List<String> first, List<String> lines) {
         return Stream.concat(first.stream(), lines.stream()).toList();
     }
 
-    private static String text(List<String> before, RecordedMoment moment) {
-        return Stream.concat(before.stream(), Stream.of(moment.line()))
-                .map(line -> CheckedText.withChecksum(line) + "\n")
+    private static String format(List<String> headerLines, RecordedMoment moment) {
+        return Stream.concat(headerLines.stream(), Stream.of(moment.toLine()))
+                .map(line -> ChecksummedText.withChecksum(line) + "\n")
                 .collect(Collectors.joining());
     }
 
-    /** Puts the open file on the disk. The next moment begins another. */
-    public synchronized void close() throws IOException {
-        Path done = file;
-        if (done != null) {
-            file = null;
-            open = open.next(Instant.EPOCH);
-            PrivateFiles.force(done);
+    /** Forces the current file to disk. The next moment starts a new one. */
+    public synchronized void closeCurrentFile() throws IOException {
+        Path closing = currentFile;
+        if (closing != null) {
+            currentFile = null;
+            firstOpenId = firstOpenId.next(Instant.EPOCH);
+            PrivateFiles.force(closing);
         }
     }
 
-    /** The files before this one are closed. */
-    public synchronized Serial firstOpenFile() {
-        return open;
+    /** Files with a lower ID are closed. */
+    public synchronized FileId firstOpenFileId() {
+        return firstOpenId;
     }
 
     /** @throws IllegalArgumentException if a moment cannot have this name */
     public static void checkName(String name) {
-        if (!MomentFile.NAME.matcher(name).matches()) {
+        if (!MomentFile.NAME_PATTERN.matcher(name).matches()) {
             throw new IllegalArgumentException("'" + name + "' cannot be the name of a moment; expected a letter, and"
                     + " then up to 63 of A-Z, a-z, 0-9, '_', '.' and '-'");
         }
     }
 
     /** A name such as {@code auto-20261222T143000Z}. */
-    public static String nameOf(String kind, Instant time) {
-        return kind + "-" + time.truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:]", "");
+    public static String timestampedName(String prefix, Instant time) {
+        return prefix + "-" + time.truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:]", "");
     }
 
     /**
-     * Adds a named moment, which any process may do. Returns its file.
+     * Writes a named moment to a file of its own, and returns that file. Any process may call this.
      *
-     * @param incident null for an exact moment
+     * @param incident the key loss that the moment precedes; null for a moment that the user requested
      */
     public static Path addNamed(Path backup, String name, RecordedMoment moment, @Nullable RecordedIncident incident)
             throws IOException {
-        Path file = PrivateFiles.folder(backup.resolve(MomentFile.EXACT))
-                .resolve(name + "@" + Serial.random(moment.time().getEpochSecond()));
-        PrivateFiles.replace(file, text(with(incident == null ? List.of() : incident.lines(), moment.head()), moment));
+        Path file = PrivateFiles.createSubfolder(backup.resolve(MomentFile.NAMED_FOLDER))
+                .resolve(name + "@" + FileId.withRandomTag(moment.time().getEpochSecond()));
+        PrivateFiles.replaceAtomically(
+                file, format(concat(incident == null ? List.of() : incident.toLines(), moment.headerLines()), moment));
         return file;
     }
 }

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
-import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.topology.internal.FolderLock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -26,16 +26,16 @@ import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
-/** Makes files and folders that only their owner reads, and that outlast a crash of the machine. */
+/** File operations for backups. Files and folders are readable only by their owner, and are synced to survive a machine crash. */
 final class PrivateFiles {
 
-    /** No copy of a folder takes longer. A file that seems older comes from a store that keeps no times. */
-    private static final Duration LONGEST_COPY = Duration.ofDays(1);
+    /** The assumed limit for copying a backup folder. A file that seems older comes from storage that does not preserve timestamps. */
+    private static final Duration MAX_COPY_DURATION = Duration.ofDays(1);
 
     private PrivateFiles() {}
 
-    /** Makes the folder that the user has named, if there is none. */
-    static Path userFolder(Path folder) throws IOException {
+    /** Creates the folder that the user specified, if it is missing. */
+    static Path createRootFolder(Path folder) throws IOException {
         if (!Files.isDirectory(folder)) {
             Files.createDirectories(folder, permissions(folder, "rwx------"));
             force(parent(folder));
@@ -43,37 +43,39 @@ final class PrivateFiles {
         return folder;
     }
 
-    /** Makes a folder within that one, if there is none. */
-    static Path folder(Path folder) throws IOException {
-        return giveToFolderOwner(userFolder(folder));
+    /** Creates a folder with its parent's owner, if it is missing. */
+    static Path createSubfolder(Path folder) throws IOException {
+        return inheritParentOwner(createRootFolder(folder));
     }
 
     /** Gives a file that root has made to the owner of its folder, who could not read it otherwise. */
-    private static Path giveToFolderOwner(Path made) throws IOException {
-        PosixFileAttributeView own =
-                Files.getFileAttributeView(made, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
-        if (own != null) {
-            PosixFileAttributes folder = Files.readAttributes(parent(made), PosixFileAttributes.class);
-            if (!own.getOwner().equals(folder.owner())) {
+    private static Path inheritParentOwner(Path created) throws IOException {
+        PosixFileAttributeView attributes =
+                Files.getFileAttributeView(created, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+        if (attributes != null) {
+            PosixFileAttributes parentAttributes = Files.readAttributes(parent(created), PosixFileAttributes.class);
+            if (!attributes.getOwner().equals(parentAttributes.owner())) {
                 try {
-                    own.setOwner(folder.owner());
-                    own.setGroup(folder.group());
+                    attributes.setOwner(parentAttributes.owner());
+                    attributes.setGroup(parentAttributes.group());
                 } catch (FileSystemException e) {
                     // Only root may. Another user writes here because the folder's owner has allowed it.
                 }
             }
         }
-        return made;
+        return created;
     }
 
-    /** @param refusal makes the message from the ID of the process that has the folder */
-    static FolderLock lock(Path file, UnaryOperator<String> refusal) throws IOException {
+    /** @param errorForPid builds the error message from the PID of the process that holds the lock */
+    static FolderLock lock(Path file, UnaryOperator<String> errorForPid) throws IOException {
         if (Files.notExists(file)) {
             create(file).close(); // only before the lock: closing any channel to the file would release it
         }
-        return FolderLock.take(
-                        file, pid -> new OperatorNeededException(refusal.apply(pid)), permissions(file, "rw-------"))
-                .signed();
+        return FolderLock.acquire(
+                        file,
+                        pid -> new OperatorNeededException(errorForPid.apply(pid)),
+                        permissions(file, "rw-------"))
+                .writePid();
     }
 
     /** Opens an empty file, in place of any that has this name. */
@@ -87,7 +89,7 @@ final class PrivateFiles {
                         LinkOption.NOFOLLOW_LINKS),
                 permissions(file, "rw-------"));
         try {
-            giveToFolderOwner(file);
+            inheritParentOwner(file);
             return channel;
         } catch (IOException e) {
             channel.close();
@@ -95,14 +97,13 @@ final class PrivateFiles {
         }
     }
 
-    /** Replaces a file at once: a reader sees the old text or the new one. */
-    static void replace(Path file, String text) throws IOException {
-        Path draft = draft(file);
-        try (FileChannel channel = create(draft)) {
+    static void replaceAtomically(Path file, String text) throws IOException {
+        Path tempFile = tempPath(file);
+        try (FileChannel channel = create(tempFile)) {
             write(channel, StandardCharsets.UTF_8.encode(text));
             channel.force(true);
         }
-        rename(draft, file);
+        rename(tempFile, file);
     }
 
     static void write(FileChannel channel, ByteBuffer bytes) throws IOException {
@@ -126,52 +127,52 @@ final class PrivateFiles {
     }
 
     /**
-     * Whether a file is short or missing only because this is a copy of a running backup, which read the file before it read the list
-     * that names it. Whatever cuts or deletes a file leaves a later time on it, or on its folder.
-     *
-     * @param made a time before which the file did not exist
-     * @param written a time before which it was not whole
+     * Whether a file is short or missing only because the folder was copied while the backup ran, and the file was copied before the list
+     * that names it. Real truncation or deletion leaves a later modification time on the file or its folder.
      */
-    static boolean wasCopiedEarly(Path file, Instant made, Instant written) throws IOException {
-        Path seen = file.toAbsolutePath();
-        while (Files.notExists(seen)) {
-            seen = parent(seen);
+    static boolean wasCopiedWhileRunning(Path file, Instant earliestCreation, Instant earliestCompletion)
+            throws IOException {
+        Path nearestExisting = file.toAbsolutePath();
+        while (Files.notExists(nearestExisting)) {
+            nearestExisting = parent(nearestExisting);
         }
-        long changed = Files.getLastModifiedTime(seen).toInstant().getEpochSecond(); // tar keeps only seconds
-        long bound = (seen.equals(file.toAbsolutePath()) ? written : made).getEpochSecond();
-        return changed < bound - 1 && changed > bound - LONGEST_COPY.toSeconds();
+        long modifiedSeconds =
+                Files.getLastModifiedTime(nearestExisting).toInstant().getEpochSecond(); // tar keeps only seconds
+        long expectedSeconds = (nearestExisting.equals(file.toAbsolutePath()) ? earliestCompletion : earliestCreation)
+                .getEpochSecond();
+        return modifiedSeconds < expectedSeconds - 1
+                && modifiedSeconds > expectedSeconds - MAX_COPY_DURATION.toSeconds();
     }
 
     /** The entries of a folder; none if there is no such folder. */
     static List<Path> list(Path folder) throws IOException {
-        try (Stream<Path> all = Files.list(folder)) {
-            return all.sorted().toList();
+        try (Stream<Path> entries = Files.list(folder)) {
+            return entries.sorted().toList();
         } catch (NoSuchFileException e) {
             return List.of();
         }
     }
 
     /** The entries of a folder that the user has named. */
-    static List<Path> listUserFolder(Path folder) throws IOException {
+    static List<Path> listRootFolder(Path folder) throws IOException {
         if (Files.isRegularFile(folder)) {
             throw new OperatorNeededException(folder + " is a file; expected a new or an empty folder");
         }
         return list(folder);
     }
 
-    /** The name of a file or folder while it is being made or deleted. No reader looks at it. */
-    static Path draft(Path path) {
+    /** The path of a file or folder while it is being created or deleted. Readers ignore it. */
+    static Path tempPath(Path path) {
         return path.resolveSibling(path.getFileName() + ".tmp");
     }
 
-    /** Deletes a folder with all that is in it, if there is one. */
-    static void delete(Path folder) throws IOException {
+    static void deleteRecursively(Path folder) throws IOException {
         if (Files.exists(folder)) {
             Spool.remove(folder);
         }
     }
 
-    /** Puts a file or the entries of a folder on the disk. */
+    /** Fsyncs a file or directory. */
     static void force(Path path) throws IOException {
         if (isPosix(path)) {
             try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
@@ -184,9 +185,9 @@ final class PrivateFiles {
         return Objects.requireNonNull(path.toAbsolutePath().getParent());
     }
 
-    private static FileAttribute<?>[] permissions(Path path, String rights) {
+    private static FileAttribute<?>[] permissions(Path path, String mode) {
         return isPosix(path)
-                ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(rights))}
+                ? new FileAttribute<?>[] {PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(mode))}
                 : new FileAttribute<?>[0];
     }
 

@@ -7,62 +7,65 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Why a backup has named a moment by itself: the source lost keys just after it. Immutable.
+ * A key loss at a backup's source. It is stored with the moment (restore point) before the loss, which the backup names automatically.
+ * Immutable.
  *
- * @param time at which the backup saw that
- * @param what a sentence without its full stop
- * @param lostMost whether more than half of all keys were gone
- * @param candidate how the named moment relates to the loss
+ * @param time when the loss was detected
+ * @param description a sentence without its full stop
+ * @param lostMostKeys whether more than half of all keys were lost
+ * @param candidate how the named moment relates to the start of the loss
  */
-public record RecordedIncident(Instant time, String what, boolean lostMost, LossCandidate candidate) {
-    /** A source with so few keys may lose most of them in its daily work, so that is no incident. */
-    public static final int FEW_KEYS = 100;
+public record RecordedIncident(Instant time, String description, boolean lostMostKeys, LossCandidate candidate) {
+    /** A source with this few keys may lose most of them in normal operation, so that is not an incident. */
+    public static final int SMALL_KEY_COUNT = 100;
 
-    /** Begins the name of a moment before a loss that was no flush. */
-    public static final String BEFORE_LOSS = "before-loss";
+    /** The name prefix of a moment before a loss other than a flush. */
+    public static final String BEFORE_LOSS_PREFIX = "before-loss";
 
-    static final String WORD = "before ";
+    static final String LINE_PREFIX = "before ";
 
-    /** Begins a second line, which 9335e109 ignores and does not write. */
-    static final String CANDIDATE = "candidate ";
+    /** Starts an optional second line, which older releases neither read nor write. */
+    static final String CANDIDATE_LINE_PREFIX = "candidate ";
 
-    /** A number of keys, for people. */
-    public static String count(long keys) {
+    public static String formatCount(long keys) {
         return String.format(Locale.ROOT, "%,d", keys);
     }
 
-    /** @param name of the moment's file */
-    static RecordedIncident parse(String line, String name) {
-        String[] words = CheckedText.words(line, 4);
+    /** Parses a line of the form {@code before EPOCH_MILLIS most|some DESCRIPTION}. */
+    static RecordedIncident parse(String line, String fileName) {
+        String[] fields = ChecksummedText.splitFields(line, 4);
         return new RecordedIncident(
-                CheckedText.time(words[1]),
-                words[3],
-                words[2].equals("most"),
-                name.startsWith(BEFORE_LOSS) ? LossCandidate.PEAK : LossCandidate.LAST);
+                ChecksummedText.parseTime(fields[1]),
+                fields[3],
+                fields[2].equals("most"),
+                fileName.startsWith(BEFORE_LOSS_PREFIX) ? LossCandidate.PEAK : LossCandidate.LAST);
     }
 
-    /** Ignores a word of a later release. */
+    /** Applies a candidate line. An unknown value, from a later release, is ignored. */
     RecordedIncident withCandidate(String line) {
         for (LossCandidate known : LossCandidate.values()) {
-            if (line.equalsIgnoreCase(CANDIDATE + known)) {
-                return new RecordedIncident(time, what, lostMost, known);
+            if (line.equalsIgnoreCase(CANDIDATE_LINE_PREFIX + known)) {
+                return new RecordedIncident(time, description, lostMostKeys, known);
             }
         }
         return this;
     }
 
-    public String candidateWord() {
+    public String candidateLabel() {
         return candidate.name().toLowerCase(Locale.ROOT);
     }
 
-    /** The candidates of one loss differ in nothing else. */
+    /** Whether both describe the same loss, which may have several candidate moments. */
     boolean isSameLoss(@Nullable RecordedIncident other) {
-        return other != null && time.equals(other.time) && what.equals(other.what);
+        return other != null && time.equals(other.time) && description.equals(other.description);
     }
 
-    List<String> lines() {
+    List<String> toLines() {
         return List.of(
-                WORD + time.toEpochMilli() + (lostMost ? " most " : " some ") + CheckedText.oneLine(what),
-                CANDIDATE + candidateWord());
+                LINE_PREFIX
+                        + time.toEpochMilli()
+                        + (lostMostKeys ? " most " : " some ")
+                        + ChecksummedText.toSingleLine(description),
+                CANDIDATE_LINE_PREFIX + candidateLabel());
     }
 }

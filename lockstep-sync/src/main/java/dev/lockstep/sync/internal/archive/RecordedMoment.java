@@ -5,45 +5,47 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * The positions of all primaries that have slots, at one time. Immutable.
+ * A restore point of a backup: the replication positions, at one time, of all primaries that have slots. Immutable.
  *
- * @param time at which the last of them had answered, so the moment holds nothing that was written later
+ * @param time when the last primary replied, so the moment contains no later write
  */
-public record RecordedMoment(Instant time, List<RecordedMoment.Part> shards) {
+public record RecordedMoment(Instant time, List<RecordedMoment.ShardState> shards) {
 
-    /** @param keys how many the primary had; -1 if that is not known, as in format 1 */
-    public record Part(Position position, ShardSlots slots, long keys) {}
+    /** @param keyCount -1 if unknown, as in backup format 1 */
+    public record ShardState(Position position, ShardSlots slots, long keyCount) {}
 
     public RecordedMoment {
         shards = List.copyOf(shards);
     }
 
     List<Position> positions() {
-        return shards.stream().map(Part::position).toList();
+        return shards.stream().map(ShardState::position).toList();
     }
 
-    public List<String> histories() {
+    public List<String> replicationIds() {
         return shards.stream().map(shard -> shard.position.history()).toList();
     }
 
-    /** Of all shards; -1 if that is not known. */
-    public long keys() {
-        return shards.stream().anyMatch(shard -> shard.keys < 0)
+    /** The total over all shards; -1 if unknown. */
+    public long keyCount() {
+        return shards.stream().anyMatch(shard -> shard.keyCount < 0)
                 ? -1
-                : shards.stream().mapToLong(Part::keys).sum();
+                : shards.stream().mapToLong(ShardState::keyCount).sum();
     }
 
-    /** The lines with its histories and slots. The moments after it share them until slots move. */
-    List<String> head() {
+    /** The lines of a moment file that give each shard's replication ID and slots. Later moments share them until slots move. */
+    List<String> headerLines() {
         return shards.stream()
                 .map(shard -> "shard " + shard.position.history() + " " + shard.slots)
                 .toList();
     }
 
-    String line() {
+    /** Formats the moment as {@code EPOCH_MILLIS OFFSET:KEYS ...}, with one pair per shard. */
+    String toLine() {
         StringBuilder text = new StringBuilder().append(time.toEpochMilli());
-        shards.forEach(shard ->
-                text.append(' ').append(shard.position.offset()).append(shard.keys < 0 ? "" : ":" + shard.keys));
+        shards.forEach(shard -> text.append(' ')
+                .append(shard.position.offset())
+                .append(shard.keyCount < 0 ? "" : ":" + shard.keyCount));
         return text.toString();
     }
 }

@@ -8,12 +8,12 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files that hold all shards as they were at one moment. Immutable.
+ * The backup files that restore all shards to one point in time. Immutable.
  *
- * @param exact whether all shards were in this state at once; if not, they may be one round trip apart
- * @param name null for a moment by the clock
+ * @param exact whether the state is consistent across shards; if not, they may be one round trip apart
+ * @param name null unless the point in time was recorded under a name
  * @param warnings why this may not be the data that the user expects
- * @param salvaged empty for a moment. After a salvage, a sentence for each part that is missing
+ * @param salvageLosses a message for each missing part if the shards were salvaged individually; otherwise empty
  */
 public record RestorePoint(
         Instant time,
@@ -21,23 +21,23 @@ public record RestorePoint(
         @Nullable String name,
         List<RestorePoint.Shard> shards,
         List<String> warnings,
-        List<String> salvaged) {
+        List<String> salvageLosses) {
 
     public RestorePoint {
         shards = List.copyOf(shards);
         warnings = List.copyOf(warnings);
-        salvaged = List.copyOf(salvaged);
+        salvageLosses = List.copyOf(salvageLosses);
     }
 
     /**
-     * @param name of its folder, such as {@code shard-1}
-     * @param slots that it owned
+     * @param name the name of the shard's folder, such as {@code shard-1}
+     * @param slots the slots that the shard owned
      */
     public record Shard(String name, ServerFiles files, List<SlotRange> slots) {
 
-        static Shard of(Run run, List<ServerFiles.Part> parts, ShardSlots slots) {
+        static Shard of(BackupRun run, List<ServerFiles.Part> parts, ShardSlots slots) {
             return new Shard(
-                    Run.SHARD + run.shard(),
+                    BackupRun.SHARD_PREFIX + run.shard(),
                     new ServerFiles(
                             run.folder(),
                             parts,
@@ -48,9 +48,9 @@ public record RestorePoint(
         }
     }
 
-    /** The files of each shard. */
-    public List<ServerFiles> files(Consumer<String> listener) {
-        warnings.forEach(listener);
+    /** Reports the warnings, and returns the files of each shard. */
+    public List<ServerFiles> files(Consumer<String> warningListener) {
+        warnings.forEach(warningListener);
         return shards.stream().map(Shard::files).toList();
     }
 }

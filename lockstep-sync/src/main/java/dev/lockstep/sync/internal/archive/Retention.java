@@ -19,14 +19,17 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What a backup keeps: the moments since a time, the last ones of the run before the latest, and the {@linkplain #pinned pinned}
- * ones. It keeps all while it has no sound moment. Immutable.
+ * Decides which moments (restore points) and runs (a shard's snapshot and the writes after it) a backup keeps, and deletes the rest. It
+ * keeps the moments since a cutoff, the last moments of the previous run, and the {@linkplain #pinned pinned} moments before major key
+ * losses. While no moment is restorable, it keeps everything. Immutable.
+ *
+ * <p>A segment is a sequence of restorable moments that need the same runs.
  */
 public final class Retention {
-    /** The head stops listing a file so long before its deletion, so that a slow copy by tar misses no file that its head lists. */
-    private static final Duration UNLISTED_BEFORE = Duration.ofHours(1);
+    /** A file leaves the header's list this long before its deletion, so that a slow copy by tar misses no listed file. */
+    private static final Duration UNLIST_LEAD_TIME = Duration.ofHours(1);
 
-    private static final String RELEASED = ".released";
+    private static final String RELEASED_SUFFIX = ".released";
 
     /** How well the start of a loss is known, best first. */
     private enum Precision {
@@ -36,84 +39,87 @@ public final class Retention {
     }
 
     private final BackupFolder backup;
-    private final List<MomentFile> moments;
-    private final Set<Path> runs = new HashSet<>();
+    private final List<MomentFile> keptMomentFiles;
+    private final Set<Path> keptRuns = new HashSet<>();
 
-    private Retention(BackupFolder backup, Instant horizon) {
+    private Retention(BackupFolder backup, Instant cutoff) {
         this.backup = backup;
         Timeline timeline = backup.timeline();
-        List<Timeline.Stretch> all = timeline.stretches();
-        List<Timeline.Stretch> kept = new ArrayList<>(sinceTheRunBefore(all));
+        List<Timeline.Segment> segments = timeline.periodicSegments();
+        List<Timeline.Segment> kept = new ArrayList<>(segmentsSincePreviousRun(segments));
         timeline.latest().ifPresent(kept::add);
         kept.addAll(pinned(timeline));
-        Stream.concat(all.stream(), timeline.named().stream())
-                .filter(one -> !one.last().time().isBefore(horizon))
+        Stream.concat(segments.stream(), timeline.namedSegments().stream())
+                .filter(segment -> !segment.last().time().isBefore(cutoff))
                 .forEach(kept::add);
 
-        Set<Path> needed = kept.stream().map(one -> one.file().path()).collect(Collectors.toSet());
-        List<MomentFile> byClock = backup.files().byClock;
-        this.moments = backup.momentFiles().stream()
-                .filter(file -> all.isEmpty()
+        Set<Path> needed = kept.stream().map(segment -> segment.file().path()).collect(Collectors.toSet());
+        List<MomentFile> periodicFiles = backup.metadata().periodicMomentFiles;
+        this.keptMomentFiles = backup.momentFiles().stream()
+                .filter(file -> segments.isEmpty()
                         || needed.contains(file.path())
-                        || !file.last().time().isBefore(horizon)
-                        || file.path().equals(byClock.get(byClock.size() - 1).path())) // it may be being written
+                        || !file.last().time().isBefore(cutoff)
+                        || file.path()
+                                .equals(periodicFiles
+                                        .get(periodicFiles.size() - 1)
+                                        .path())) // it may be being written
                 .toList();
-        kept.forEach(one -> one.runs().forEach(run -> runs.add(run.folder())));
+        kept.forEach(segment -> segment.runs().forEach(run -> keptRuns.add(run.folder())));
         // A run that no moment needs may still hold the last writes before a failure.
         backup.runs().stream()
-                .filter(run -> all.isEmpty() || !run.writtenAt().isBefore(horizon))
-                .forEach(run -> runs.add(run.folder()));
-        timeline.lastByClock().ifPresent(last -> last.runs().forEach(this::keepTheOneBefore));
+                .filter(run -> segments.isEmpty() || !run.writtenAt().isBefore(cutoff))
+                .forEach(run -> keptRuns.add(run.folder()));
+        timeline.lastPeriodic().ifPresent(last -> last.runs().forEach(this::keepPreviousRun));
     }
 
-    /** The last stretch that needs other runs than the latest does, and all after it. If there is none, only the latest. */
-    private static List<Timeline.Stretch> sinceTheRunBefore(List<Timeline.Stretch> all) {
-        int latest = all.size() - 1;
+    /** The last segment whose runs differ from the latest segment's, and all after it. If there is none, only the latest. */
+    private static List<Timeline.Segment> segmentsSincePreviousRun(List<Timeline.Segment> segments) {
+        int latest = segments.size() - 1;
         for (int from = latest - 1; from >= 0; from--) {
-            if (!all.get(from).runs().equals(all.get(latest).runs())) {
-                return all.subList(from, all.size());
+            if (!segments.get(from).runs().equals(segments.get(latest).runs())) {
+                return segments.subList(from, segments.size());
             }
         }
-        return all.subList(Math.max(0, latest), all.size());
+        return segments.subList(Math.max(0, latest), segments.size());
     }
 
-    private void keepTheOneBefore(Run latest) {
+    private void keepPreviousRun(BackupRun latest) {
         backup.runs().stream()
                 .filter(run -> run.shard() == latest.shard()
-                        && run.serial().compareTo(latest.serial()) < 0
-                        && run.intactEnd() >= 0)
+                        && run.id().compareTo(latest.id()) < 0
+                        && run.intactEndOffset() >= 0)
                 .reduce((earlier, later) -> later)
-                .ifPresent(run -> runs.add(run.folder()));
+                .ifPresent(run -> keptRuns.add(run.folder()));
     }
 
     /**
-     * The candidates of the largest loss of at least each precision. A daily decline by half counts as a loss and begins at the peak, so it would
-     * otherwise displace every other.
+     * The moments that are exempt from expiry: for each level of precision, those before the largest loss known at least that precisely. A
+     * daily decline by half counts as a loss and begins at the peak, so with a single level it would displace all others.
      */
-    static List<Timeline.Stretch> pinned(Timeline timeline) {
+    static List<Timeline.Segment> pinned(Timeline timeline) {
         return Stream.of(Precision.values())
                 .flatMap(precision -> largestLoss(timeline, precision).stream())
-                .flatMap(one -> Stream.concat(Stream.of(one), timeline.candidatesWith(one).stream()))
+                .flatMap(segment -> Stream.concat(Stream.of(segment), timeline.candidatesOfSameLoss(segment).stream()))
                 .distinct()
                 .toList();
     }
 
-    /** The moment with the most keys before a loss of most of them, of those that nobody has released. */
-    private static Optional<Timeline.Stretch> largestLoss(Timeline timeline, Precision minPrecision) {
-        return timeline.named().stream()
-                .filter(one ->
-                        mayBePinned(one.file()) && precision(timeline, one).compareTo(minPrecision) <= 0)
+    /** Of the unreleased moments that precede the loss of most keys, the one with the highest key count. */
+    private static Optional<Timeline.Segment> largestLoss(Timeline timeline, Precision minPrecision) {
+        return timeline.namedSegments().stream()
+                .filter(segment -> mayBePinned(segment.file())
+                        && precision(timeline, segment).compareTo(minPrecision) <= 0)
                 .reduce((earlier, later) ->
-                        later.last().keys() >= earlier.last().keys() ? later : earlier);
+                        later.last().keyCount() >= earlier.last().keyCount() ? later : earlier);
     }
 
-    private static Precision precision(Timeline timeline, Timeline.Stretch moment) {
+    private static Precision precision(Timeline timeline, Timeline.Segment moment) {
         RecordedIncident incident = moment.file().incident();
         if (incident != null && incident.candidate() == LossCandidate.LAST) {
             return Precision.SECONDS;
         }
-        List<Instant> times = timeline.candidatesWith(moment).stream()
-                .map(one -> one.last().time())
+        List<Instant> times = timeline.candidatesOfSameLoss(moment).stream()
+                .map(segment -> segment.last().time())
                 .toList();
         boolean isWithinAnHour =
                 times.size() > 1 && times.get(0).plus(Duration.ofHours(1)).isAfter(times.get(times.size() - 1));
@@ -122,33 +128,33 @@ public final class Retention {
 
     private static boolean mayBePinned(MomentFile file) {
         RecordedIncident incident = file.incident();
-        return incident != null && incident.lostMost() && Files.notExists(released(file));
+        return incident != null && incident.lostMostKeys() && Files.notExists(releaseMarker(file));
     }
 
     /** The name of the larger loss that keeps a moment from being pinned. */
     public static Optional<String> pinnedInsteadOf(BackupFolder backup, String name) {
         Timeline timeline = backup.timeline();
-        return timeline.named().stream()
-                .filter(one -> one.file().name().equals(name)
-                        && mayBePinned(one.file())
-                        && !pinned(timeline).contains(one))
+        return timeline.namedSegments().stream()
+                .filter(segment -> segment.file().name().equals(name)
+                        && mayBePinned(segment.file())
+                        && !pinned(timeline).contains(segment))
                 .findFirst()
-                .flatMap(one -> largestLoss(timeline, precision(timeline, one)))
+                .flatMap(segment -> largestLoss(timeline, precision(timeline, segment)))
                 .map(timeline::uniqueName);
     }
 
-    private static Path released(MomentFile file) {
-        return file.path().resolveSibling(file.path().getFileName() + RELEASED);
+    private static Path releaseMarker(MomentFile file) {
+        return file.path().resolveSibling(file.path().getFileName() + RELEASED_SUFFIX);
     }
 
     /**
-     * Lets the moment before a loss expire as any other, with the other candidates of that loss. A backup may be running.
+     * Unpins the moment before a loss, and the other candidate moments of that loss. Safe while a backup runs.
      *
      * @throws OperatorNeededException if there is no such moment
      */
     public static void release(BackupFolder backup, String name) throws IOException {
         Timeline timeline = backup.timeline();
-        List<RecordedIncident> losses = backup.files().named.stream()
+        List<RecordedIncident> losses = backup.metadata().namedMomentFiles.stream()
                 .filter(file -> timeline.uniqueName(file).equals(name))
                 .flatMap(file -> Stream.ofNullable(file.incident()))
                 .toList();
@@ -157,87 +163,95 @@ public final class Retention {
                     + "' before a loss of keys. "
                     + pinned(timeline).stream()
                             .findFirst()
-                            .map(one -> "The pinned one is " + timeline.uniqueName(one))
+                            .map(segment -> "The pinned one is " + timeline.uniqueName(segment))
                             .orElse("No moment is pinned"));
         }
-        for (MomentFile file : backup.files().named) {
+        for (MomentFile file : backup.metadata().namedMomentFiles) {
             if (losses.stream().anyMatch(loss -> loss.isSameLoss(file.incident()))) {
-                PrivateFiles.replace(released(file), "");
+                PrivateFiles.replaceAtomically(releaseMarker(file), "");
             }
         }
     }
 
     /**
-     * Writes into the head of the folder what must be there.
+     * Updates the list of required files in the folder's header.
      *
-     * @param horizon moments before it expire
-     * @param open the files of moments from this one on may grow
+     * @param cutoff moments before it expire
+     * @param firstOpenId moment files with this or a later ID may still grow
      */
-    public static void updateHead(Archive archive, BackupFolder backup, Instant horizon, Serial open)
+    public static void updateHeader(BackupArchive archive, BackupFolder backup, Instant cutoff, FileId firstOpenId)
             throws IOException {
-        Retention soon = new Retention(backup, horizon.plus(UNLISTED_BEFORE));
-        Set<Path> sound =
-                backup.timeline().named().stream().map(one -> one.file().path()).collect(Collectors.toSet());
-        Map<String, FolderHead.Listed> listed = new HashMap<>();
-        for (MomentFile file : soon.moments) {
-            if (file.name().isEmpty() ? file.serial().compareTo(open) < 0 : sound.contains(file.path())) {
-                listed.put(
+        Retention upcoming = new Retention(backup, cutoff.plus(UNLIST_LEAD_TIME));
+        Set<Path> restorableNamedFiles = backup.timeline().namedSegments().stream()
+                .map(segment -> segment.file().path())
+                .collect(Collectors.toSet());
+        Map<String, BackupHeader.RequiredFile> requiredFiles = new HashMap<>();
+        for (MomentFile file : upcoming.keptMomentFiles) {
+            if (file.name().isEmpty()
+                    ? file.id().compareTo(firstOpenId) < 0
+                    : restorableNamedFiles.contains(file.path())) {
+                requiredFiles.put(
                         backup.folder().relativize(file.path()).toString(),
-                        new FolderHead.Listed(
-                                file.size(), file.first().time(), file.last().time()));
+                        new BackupHeader.RequiredFile(
+                                file.sizeBytes(),
+                                file.first().time(),
+                                file.last().time()));
             }
         }
-        for (Run run : backup.runs()) {
-            if (soon.runs.contains(run.folder())) {
+        for (BackupRun run : backup.runs()) {
+            if (upcoming.keptRuns.contains(run.folder())) {
                 RunIndex index = run.index();
-                listed.put(
-                        backup.folder().relativize(index.handedAs()).toString(),
-                        new FolderHead.Listed(0, index.begun(), index.begun()));
+                requiredFiles.put(
+                        backup.folder().relativize(index.uploadPath()).toString(),
+                        new BackupHeader.RequiredFile(0, index.startedAt(), index.startedAt()));
             }
         }
-        // Damage stays known until its moments would have expired, and the backup has newer snapshots.
-        Instant renewed = backup.timeline().lastByClock().stream()
+        // A missing file stays listed, and so reported, until its moments would have expired and the backup has newer
+        // snapshots.
+        Instant oldestCurrentSnapshot = backup.timeline().lastPeriodic().stream()
                 .flatMap(last -> last.runs().stream())
-                .map(run -> run.index().begun())
+                .map(run -> run.index().startedAt())
                 .min(Comparator.naturalOrder())
                 .orElse(Instant.EPOCH);
-        backup.files().unmet.forEach((path, entry) -> {
-            if (!entry.last().isBefore(horizon) || !entry.last().isBefore(renewed)) {
-                listed.put(path, entry);
+        backup.metadata().missingRequiredFiles.forEach((path, entry) -> {
+            if (!entry.last().isBefore(cutoff) || !entry.last().isBefore(oldestCurrentSnapshot)) {
+                requiredFiles.put(path, entry);
             }
         });
-        archive.updateHead(listed);
+        archive.updateHeader(requiredFiles);
     }
 
     /**
      * Deletes the moments that it does not keep, and the runs that no other moment needs.
      *
-     * @param beingWritten the runs that are being written
+     * @param activeRuns the runs that are being written
      * @return the runs that it has deleted
      */
-    public static List<Path> apply(BackupFolder backup, Instant horizon, Set<Path> beingWritten) throws IOException {
-        Retention kept = new Retention(backup, horizon);
-        Set<Path> keptMoments = kept.moments.stream().map(MomentFile::path).collect(Collectors.toSet());
-        List<MomentFile> moments = backup.momentFiles().stream()
+    public static List<Path> deleteExpired(BackupFolder backup, Instant cutoff, Set<Path> activeRuns)
+            throws IOException {
+        Retention kept = new Retention(backup, cutoff);
+        Set<Path> keptMoments =
+                kept.keptMomentFiles.stream().map(MomentFile::path).collect(Collectors.toSet());
+        List<MomentFile> expiredMomentFiles = backup.momentFiles().stream()
                 .filter(file -> !keptMoments.contains(file.path()))
                 .toList();
-        List<Path> runs = backup.runs().stream()
-                .map(Run::folder)
-                .filter(run -> !kept.runs.contains(run) && !beingWritten.contains(run))
+        List<Path> expiredRuns = backup.runs().stream()
+                .map(BackupRun::folder)
+                .filter(run -> !kept.keptRuns.contains(run) && !activeRuns.contains(run))
                 .distinct()
                 .toList();
-        if (!moments.isEmpty() || !runs.isEmpty()) {
+        if (!expiredMomentFiles.isEmpty() || !expiredRuns.isEmpty()) {
             backup.force();
         }
         // The moments go first, so that none is ever without its runs.
-        for (MomentFile file : moments) {
+        for (MomentFile file : expiredMomentFiles) {
             Files.deleteIfExists(file.path());
-            Files.deleteIfExists(released(file));
+            Files.deleteIfExists(releaseMarker(file));
         }
-        for (Path run : runs) {
-            PrivateFiles.rename(run, PrivateFiles.draft(run));
-            PrivateFiles.delete(PrivateFiles.draft(run));
+        for (Path run : expiredRuns) {
+            PrivateFiles.rename(run, PrivateFiles.tempPath(run));
+            PrivateFiles.deleteRecursively(PrivateFiles.tempPath(run));
         }
-        return runs;
+        return expiredRuns;
     }
 }

@@ -13,87 +13,97 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One file of a run: its snapshot, or an increment. Immutable.
+ * One data file of a backup run: a shard's RDB snapshot, or one of the increments (incremental AOF files) that follow it. Immutable.
  *
- * @param plain where it is unless it is packed
+ * @param uncompressedPath the path without the {@code .gz} suffix
  * @param number 0 for the snapshot; increments count from 1
- * @param start the source's offset before its first command; that of the snapshot
- * @param end with its size in unpacked bytes; null while it is open
- * @param sha256 of the unpacked bytes, in hexadecimal; empty while it is open
+ * @param startOffset the replication offset of the snapshot, or before the increment's first command
+ * @param end the end offset and the uncompressed size; null while the file is open for writing
+ * @param sha256 the hex digest of the uncompressed bytes; empty while the file is open
  */
-record RunFile(Path plain, int number, long start, @Nullable EndMark end, String sha256) {
-    static final String FOLDER = "appendonlydir";
+record RunFile(
+        Path uncompressedPath,
+        int number,
+        long startOffset,
+        @Nullable EndMarker end,
+        String sha256) {
+    static final String AOF_FOLDER = "appendonlydir";
     private static final String PREFIX = "appendonly.aof.";
 
-    /** With the name that a server would give it. */
-    static RunFile open(Path run, int number, long start) {
-        return named(run, PREFIX + (number == 0 ? "1.base.rdb" : number + ".incr.aof"), number, start);
+    /** Describes an open file with the name that Redis would give it. */
+    static RunFile withStandardName(Path run, int number, long startOffset) {
+        return named(run, PREFIX + (number == 0 ? "1.base.rdb" : number + ".incr.aof"), number, startOffset);
     }
 
     /** An increment with a name that no other process uses, not even one that continues an older copy of the run. */
-    static RunFile open(Path run, int number, long start, Serial session) {
-        return named(run, PREFIX + number + "-" + session.tag() + ".incr.aof", number, start);
+    static RunFile withSessionName(Path run, int number, long startOffset, FileId sessionId) {
+        return named(run, PREFIX + number + "-" + sessionId.tag() + ".incr.aof", number, startOffset);
     }
 
     /** @throws IllegalArgumentException if the file with that number cannot have that name */
-    static RunFile named(Path run, String name, int number, long start) {
+    static RunFile named(Path run, String name, int number, long startOffset) {
         if (!name.matches(
                 Pattern.quote(PREFIX) + (number == 0 ? "1\\.base\\.rdb" : number + "(-[0-9a-f]{12})?\\.incr\\.aof"))) {
             throw new IllegalArgumentException("it does not list file " + number + " as a backup does");
         }
-        return new RunFile(run.resolve(FOLDER).resolve(name), number, start, null, "");
+        return new RunFile(run.resolve(AOF_FOLDER).resolve(name), number, startOffset, null, "");
     }
 
-    RunFile closed(EndMark at, String sum) {
-        return new RunFile(plain, number, start, at, sum);
+    RunFile asClosed(EndMarker endMarker, String digest) {
+        return new RunFile(uncompressedPath, number, startOffset, endMarker, digest);
     }
 
-    RunFile reopened() {
-        return new RunFile(plain, number, start, null, "");
+    RunFile asOpen() {
+        return new RunFile(uncompressedPath, number, startOffset, null, "");
     }
 
     boolean isClosed() {
         return end != null;
     }
 
-    /** Of a closed file. */
-    EndMark closedAt() {
+    /** The end of the file, which must be closed. */
+    EndMarker closedEnd() {
         return Objects.requireNonNull(end);
     }
 
-    /** The increments of format 1 have none. */
-    boolean hasMarks() {
-        return hasMarks(plain);
+    /** Whether the file contains {@link EndMarker} lines. Increments of backup format 1, whose names lack the session tag, do not. */
+    boolean hasMarkers() {
+        return hasMarkers(uncompressedPath);
     }
 
-    static boolean hasMarks(Path file) {
+    static boolean hasMarkers(Path file) {
         return file.getFileName().toString().contains("-");
     }
 
     String name() {
-        return plain.getFileName().toString();
+        return uncompressedPath.getFileName().toString();
     }
 
-    /** Where it is now: {@link #plain}, or that with {@code .gz}. */
-    Path onDisk() {
-        return DataFile.orPacked(plain);
+    /** Where it is now: {@link #uncompressedPath}, or that with {@code .gz}. */
+    Path actualPath() {
+        return DataFile.actualPath(uncompressedPath);
     }
 
-    /** Why a closed file is not there with its size; null if it is. */
+    /** Returns an error message if this closed file is missing or has the wrong size; otherwise null. */
     @Nullable
-    String damage() throws IOException {
-        long size = closedAt().bytes();
-        long seen = PrivateFiles.size(plain);
-        if (seen >= 0) {
-            return seen == size ? null : plain + " has " + seen + " bytes instead of " + size;
+    String checkSize() throws IOException {
+        long expectedBytes = closedEnd().bytes();
+        long actualBytes = PrivateFiles.size(uncompressedPath);
+        if (actualBytes >= 0) {
+            return actualBytes == expectedBytes
+                    ? null
+                    : uncompressedPath + " has " + actualBytes + " bytes instead of " + expectedBytes;
         }
-        Path packed = DataFile.packed(plain);
-        try (FileChannel file = FileChannel.open(packed)) {
-            ByteBuffer last = ByteBuffer.allocate(4).order(ByteOrder.LITTLE_ENDIAN); // gzip ends with the unpacked size
-            boolean fits = file.size() > 4 && file.read(last, file.size() - 4) == 4 && last.getInt(0) == (int) size;
-            return fits ? null : packed + " does not unpack to " + size + " bytes";
+        Path compressed = DataFile.compressedPath(uncompressedPath);
+        try (FileChannel file = FileChannel.open(compressed)) {
+            // gzip ends with the uncompressed size
+            ByteBuffer trailer = ByteBuffer.allocate(4).order(ByteOrder.LITTLE_ENDIAN);
+            boolean matches = file.size() > 4
+                    && file.read(trailer, file.size() - 4) == 4
+                    && trailer.getInt(0) == (int) expectedBytes;
+            return matches ? null : compressed + " does not unpack to " + expectedBytes + " bytes";
         } catch (NoSuchFileException e) {
-            return plain + " is missing";
+            return uncompressedPath + " is missing";
         }
     }
 
@@ -102,19 +112,19 @@ record RunFile(Path plain, int number, long start, @Nullable EndMark end, String
         if (part.sha256() == null || part.path().getFileName().toString().matches("[^-]*\\.aof")) {
             return false;
         }
-        try (DataFile file = DataFile.openOrPacked(part.path())) {
+        try (DataFile file = DataFile.openOrCompressed(part.path())) {
             return !file.sha256().equals(part.sha256());
         } catch (IOException e) {
             return true;
         }
     }
 
-    static Path manifest(Path run) {
-        return run.resolve(FOLDER).resolve(PREFIX + "manifest");
+    static Path manifestPath(Path run) {
+        return run.resolve(AOF_FOLDER).resolve(PREFIX + "manifest");
     }
 
     /** The part of its line in a manifest that a server needs. */
-    String entry() {
+    String manifestEntry() {
         return "file " + name() + (number == 0 ? " seq 1 type b" : " seq " + number + " type i");
     }
 }

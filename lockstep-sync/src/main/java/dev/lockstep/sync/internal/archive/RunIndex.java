@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
-import dev.lockstep.sync.internal.file.Manifest;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.file.Manifest;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,27 +18,28 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a run consists of. Each process that continues a run gives it an index with a new name. Immutable; replaced as a whole.
+ * The index file of a backup run, which is one shard's snapshot and the increments (incremental AOF files) after it. Each process that
+ * resumes a run writes an index with a new name. Immutable.
  *
- * @param begun when its snapshot began to arrive
- * @param lineage its histories, each with the offset from which the run follows it
- * @param files the snapshot, and the increments without a gap. Only the last may be open
- * @param secretNames under which its source has run renamed commands
+ * @param startedAt when the snapshot began to arrive
+ * @param lineage the run's successive replication IDs, each with the offset from which it applies
+ * @param files the snapshot and the contiguous increments. Only the last may be open
+ * @param secretNames the names under which the source has run commands renamed by {@code rename-command}
  * @param crcBySha256 the CRC-32C of closed files, which is far cheaper to check. Earlier releases neither write nor keep it
- * @param endOfOpen how far the open increment is on the disk, in format 1; null if only the increment itself shows that
+ * @param openIncrementEnd in backup format 1, how far the open increment is on disk; null if only the increment itself shows that
  */
 record RunIndex(
         Path path,
-        Instant begun,
+        Instant startedAt,
         List<Position> lineage,
         List<RunFile> files,
         Set<String> secretNames,
         Map<String, String> crcBySha256,
-        @Nullable EndMark endOfOpen) {
+        @Nullable EndMarker openIncrementEnd) {
     static final String PREFIX = "index-";
 
     /** With the manifest, this file is the index of format 1. */
-    private static final String OF_FORMAT_1 = "run";
+    private static final String FORMAT_1_FILE_NAME = "run";
 
     RunIndex {
         lineage = List.copyOf(lineage);
@@ -49,117 +50,136 @@ record RunIndex(
             throw new IllegalArgumentException("it lacks a history or the snapshot");
         }
         for (int i = 1; i < files.size(); i++) {
-            EndMark before = files.get(i - 1).end();
-            if (before == null || before.offset() != files.get(i).start()) {
+            EndMarker previousEnd = files.get(i - 1).end();
+            if (previousEnd == null || previousEnd.offset() != files.get(i).startOffset()) {
                 throw new IllegalArgumentException("its file " + i + " does not follow the one before it");
             }
         }
     }
 
     /** The files that are indexes of a run, oldest first. An uploaded copy has one for each process. */
-    static List<Path> of(Path run) throws IOException {
-        Collection<Path> all = Serial.in(run, PREFIX).values();
-        Serial serial = Serial.parse(run.getFileName().toString(), Run.PREFIX);
-        return !all.isEmpty()
-                ? List.copyOf(all)
-                : List.of(run.resolve(serial != null && serial.isOfFormat1() ? OF_FORMAT_1 : PREFIX + "*"));
+    static List<Path> listIndexFiles(Path run) throws IOException {
+        Collection<Path> indexFiles = FileId.listFiles(run, PREFIX).values();
+        FileId id = FileId.parse(run.getFileName().toString(), BackupRun.RUN_PREFIX);
+        return !indexFiles.isEmpty()
+                ? List.copyOf(indexFiles)
+                : List.of(run.resolve(id != null && id.isFormat1() ? FORMAT_1_FILE_NAME : PREFIX + "*"));
     }
 
     /** @throws IllegalArgumentException if it is damaged */
     static RunIndex read(Path path) throws IOException {
         Path run = Objects.requireNonNull(path.getParent());
-        boolean isOld = path.endsWith(OF_FORMAT_1);
-        List<String> lines = CheckedText.lines(path);
-        Instant begun = null;
+        boolean isFormat1 = path.endsWith(FORMAT_1_FILE_NAME);
+        List<String> lines = ChecksummedText.readLines(path);
+        Instant startedAt = null;
         List<Position> lineage = new ArrayList<>();
         List<RunFile> files = new ArrayList<>();
         Set<String> secretNames = new HashSet<>();
         Map<String, String> crcBySha256 = new HashMap<>();
-        String[] end = null;
-        for (String line : isOld ? lines : CheckedText.checked(lines)) {
+        String[] endFields = null;
+        for (String line : isFormat1 ? lines : ChecksummedText.verifyLines(lines)) {
             switch (line.split(" ", 2)[0]) {
-                case "begun" -> begun = CheckedText.time(CheckedText.words(line, 2)[1]);
+                case "begun" -> startedAt = ChecksummedText.parseTime(ChecksummedText.splitFields(line, 2)[1]);
                 case "history" -> {
-                    String[] words = CheckedText.words(line, 3);
-                    lineage.add(new Position(words[1], CheckedText.number(words[2])));
+                    String[] fields = ChecksummedText.splitFields(line, 3);
+                    lineage.add(new Position(fields[1], ChecksummedText.parseNumber(fields[2])));
                 }
-                case "open" -> files.add(file(run, CheckedText.words(line, 3), files.size()));
+                case "open" -> files.add(parseFile(run, ChecksummedText.splitFields(line, 3), files.size()));
                 case "closed" -> {
-                    String[] words = CheckedText.words(line, 8);
-                    files.add(file(run, words, files.size())
-                            .closed(mark(words[3], words[4], CheckedText.time(words[5]), words[6]), words[7]));
+                    // closed NAME START_OFFSET END_OFFSET DATABASE EPOCH_MILLIS BYTES SHA256
+                    String[] fields = ChecksummedText.splitFields(line, 8);
+                    files.add(parseFile(run, fields, files.size())
+                            .asClosed(
+                                    parseMarker(fields[3], fields[4], ChecksummedText.parseTime(fields[5]), fields[6]),
+                                    fields[7]));
                 }
                 case "file-crc32c" -> {
-                    String[] words = CheckedText.words(line, 3);
-                    crcBySha256.put(words[1], words[2]);
+                    String[] fields = ChecksummedText.splitFields(line, 3);
+                    crcBySha256.put(fields[1], fields[2]);
                 }
-                case "renamed" -> secretNames.add(CheckedText.words(line, 2)[1]);
-                case "end" -> end = CheckedText.words(line, 5);
+                case "renamed" -> secretNames.add(ChecksummedText.splitFields(line, 2)[1]);
+                case "end" -> endFields = ChecksummedText.splitFields(line, 5);
                 default -> {} // a later release may add lines that a reader can do without
             }
         }
-        if (begun == null || (isOld && end == null)) {
+        if (startedAt == null || (isFormat1 && endFields == null)) {
             throw new IllegalArgumentException("it lacks a line 'begun' or 'end'");
         }
-        return isOld && end != null
-                ? withManifest(path, begun, lineage, end)
-                : new RunIndex(path, begun, lineage, files, secretNames, crcBySha256, null);
+        return isFormat1 && endFields != null
+                ? readFormat1(path, startedAt, lineage, endFields)
+                : new RunIndex(path, startedAt, lineage, files, secretNames, crcBySha256, null);
     }
 
-    private static RunFile file(Path run, String[] words, int number) {
-        return RunFile.named(run, words[1], number, CheckedText.number(words[2]));
+    private static RunFile parseFile(Path run, String[] fields, int number) {
+        return RunFile.named(run, fields[1], number, ChecksummedText.parseNumber(fields[2]));
     }
 
-    private static EndMark mark(String offset, String database, Instant time, String bytes) {
-        return new EndMark(
-                CheckedText.number(offset),
-                (int) CheckedText.number(database, Integer.MAX_VALUE),
+    private static EndMarker parseMarker(String offset, String database, Instant time, String bytes) {
+        return new EndMarker(
+                ChecksummedText.parseNumber(offset),
+                (int) ChecksummedText.parseNumber(database, Integer.MAX_VALUE),
                 time,
-                CheckedText.number(bytes));
+                ChecksummedText.parseNumber(bytes));
     }
 
-    /** @param end the words of the line that has the offset, the database, the last increment and its bytes */
-    private static RunIndex withManifest(Path path, Instant begun, List<Position> lineage, String[] end)
+    /**
+     * Reads an index of format 1, whose files are listed in the AOF manifest.
+     *
+     * @param endFields the fields of the line {@code end OFFSET DATABASE LAST_INCREMENT BYTES}
+     */
+    private static RunIndex readFormat1(Path path, Instant startedAt, List<Position> lineage, String[] endFields)
             throws IOException {
         Path run = Objects.requireNonNull(path.getParent());
-        EndMark endOfOpen = mark(end[1], end[2], Files.getLastModifiedTime(path).toInstant(), end[4]);
+        EndMarker openIncrementEnd = parseMarker(
+                endFields[1], endFields[2], Files.getLastModifiedTime(path).toInstant(), endFields[4]);
         List<RunFile> files = new ArrayList<>();
         try {
-            Path manifest = RunFile.manifest(run);
-            CheckedText.requireSmall(Files.size(manifest));
+            Path manifest = RunFile.manifestPath(run);
+            ChecksummedText.checkFileSize(Files.size(manifest));
             for (Manifest.Entry entry :
                     Manifest.parse(manifest, Files.readAllBytes(manifest)).entries()) {
-                Map<String, String> pairs = entry.pairs();
+                Map<String, String> pairs = entry.attributes();
                 RunFile file = RunFile.named(
-                        run, entry.file(), files.size(), CheckedText.number(pairs.getOrDefault("startoffset", "")));
-                String sum = pairs.get("sha256");
-                if (sum != null) {
-                    long offset = CheckedText.number(pairs.getOrDefault("endoffset", ""));
-                    int database = offset == endOfOpen.offset()
-                            ? endOfOpen.database()
+                        run,
+                        entry.file(),
+                        files.size(),
+                        ChecksummedText.parseNumber(pairs.getOrDefault("startoffset", "")));
+                String sha256 = pairs.get("sha256");
+                if (sha256 != null) {
+                    long offset = ChecksummedText.parseNumber(pairs.getOrDefault("endoffset", ""));
+                    int database = offset == openIncrementEnd.offset()
+                            ? openIncrementEnd.database()
                             : 0; // only the last one is ever continued
-                    file = file.closed(
-                            new EndMark(offset, database, begun, CheckedText.number(pairs.getOrDefault("size", ""))),
-                            sum);
+                    file = file.asClosed(
+                            new EndMarker(
+                                    offset,
+                                    database,
+                                    startedAt,
+                                    ChecksummedText.parseNumber(pairs.getOrDefault("size", ""))),
+                            sha256);
                 }
                 files.add(file);
             }
             RunFile last = files.get(files.size() - 1);
             // The writer lists an increment before this file names it, and a copy may have either from an earlier time.
-            boolean namesLast = CheckedText.number(end[3]) == last.number();
-            boolean agrees =
-                    endOfOpen.offset() == (last.isClosed() ? last.closedAt().offset() : last.start());
+            boolean refersToLastFile = ChecksummedText.parseNumber(endFields[3]) == last.number();
+            boolean offsetsMatch = openIncrementEnd.offset()
+                    == (last.isClosed() ? last.closedEnd().offset() : last.startOffset());
             return new RunIndex(
                     path,
-                    begun,
+                    startedAt,
                     lineage,
                     files,
                     Set.of(),
                     Map.of(),
-                    namesLast && !last.isClosed()
-                            ? endOfOpen
-                            : agrees
-                                    ? new EndMark(endOfOpen.offset(), endOfOpen.database(), endOfOpen.time(), 0)
+                    refersToLastFile && !last.isClosed()
+                            ? openIncrementEnd
+                            : offsetsMatch
+                                    ? new EndMarker(
+                                            openIncrementEnd.offset(),
+                                            openIncrementEnd.database(),
+                                            openIncrementEnd.time(),
+                                            0)
                                     : null);
         } catch (OperatorNeededException | IllegalArgumentException e) {
             throw new IllegalArgumentException(
@@ -169,36 +189,35 @@ record RunIndex(
         }
     }
 
-    Path run() {
+    Path runFolder() {
         return Objects.requireNonNull(path.getParent());
     }
 
-    boolean isOfFormat1() {
-        return path.endsWith(OF_FORMAT_1);
+    boolean isFormat1() {
+        return path.endsWith(FORMAT_1_FILE_NAME);
     }
 
     /**
-     * The name of the frozen copy that is uploaded in its place, which sorts just before its own. The index itself could name further
-     * increments by the time that the upload reads it, and the upload would lack those.
+     * The path of the frozen copy that is uploaded instead of this index; it sorts just before it. The live index could list further
+     * increments by the time the upload reads it, and the upload would lack those.
      */
-    Path handedAs() {
-        Serial serial = Serial.parse(path.getFileName().toString(), PREFIX);
-        return serial == null
-                ? path
-                : path.resolveSibling(PREFIX + new Serial(Math.max(0, serial.number() - 1), serial.tag()));
+    Path uploadPath() {
+        FileId id = FileId.parse(path.getFileName().toString(), PREFIX);
+        return id == null ? path : path.resolveSibling(PREFIX + new FileId(Math.max(0, id.number() - 1), id.tag()));
     }
 
-    /** The history of its end. */
-    String history() {
+    String lastReplicationId() {
         return lineage.get(lineage.size() - 1).history();
     }
 
-    boolean follows(String history) {
-        return lineage.stream().anyMatch(from -> from.history().equals(history));
+    boolean hasReplicationId(String replicationId) {
+        return lineage.stream().anyMatch(from -> from.history().equals(replicationId));
     }
 
-    /** Whether its stream passes through a position, if it is long enough. What an old primary wrote after the run had left its history is not in it. */
-    boolean passes(Position position) {
+    /**
+     * Whether a position lies on the run's lineage, however far the stream is stored. Writes of a former primary after the failover do not.
+     */
+    boolean isOnLineage(Position position) {
         for (int i = 0; i < lineage.size(); i++) {
             if (position.offset() >= lineage.get(i).offset()
                     && (i + 1 == lineage.size()
@@ -218,11 +237,11 @@ record RunIndex(
                         && later.files.get(file.number()).equals(file));
     }
 
-    /** For a plain server, which ignores the pairs that it does not know. */
-    String manifest() {
+    /** The AOF manifest. Redis ignores the attributes that it does not know. */
+    String manifestText() {
         StringBuilder text = new StringBuilder();
         for (RunFile file : files) {
-            text.append(file.entry())
+            text.append(file.manifestEntry())
                     .append(file.isClosed() ? " sha256 " + file.sha256() : "")
                     .append('\n');
         }
@@ -231,17 +250,17 @@ record RunIndex(
 
     /** Also writes the manifest. */
     void write() throws IOException {
-        CheckedText.write(path, lines());
-        PrivateFiles.replace(RunFile.manifest(run()), manifest());
+        ChecksummedText.write(path, toLines());
+        PrivateFiles.replaceAtomically(RunFile.manifestPath(runFolder()), manifestText());
     }
 
-    List<String> lines() {
-        List<String> lines = new ArrayList<>(List.of("begun " + begun.toEpochMilli()));
+    List<String> toLines() {
+        List<String> lines = new ArrayList<>(List.of("begun " + startedAt.toEpochMilli()));
         lineage.forEach(from -> lines.add("history " + from.history() + " " + from.offset()));
         secretNames.stream().sorted().forEach(name -> lines.add("renamed " + name));
         for (RunFile file : files) {
-            EndMark end = file.end();
-            String start = file.name() + " " + file.start();
+            EndMarker end = file.end();
+            String start = file.name() + " " + file.startOffset();
             lines.add(
                     end == null
                             ? "open " + start

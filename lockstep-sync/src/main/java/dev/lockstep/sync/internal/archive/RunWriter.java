@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
@@ -35,30 +35,33 @@ import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 import org.jspecify.annotations.Nullable;
 
-/** Appends the stream of a shard to a run. After a failure it must be dropped; {@link #resume} goes on. Confined to one thread. */
+/**
+ * Appends a shard's replication stream to a backup run: a snapshot followed by increments (incremental AOF files). After a failure, discard
+ * the writer and call {@link #resume}. Confined to one thread.
+ */
 public final class RunWriter implements AutoCloseable {
-    /* A mark says how much of the open increment counts, and is written only after those bytes are on the disk. */
+    /* An EndMarker line states how much of the open increment is valid. It is written only after those bytes are on disk. */
 
-    private static final int CHUNK = 256 << 10;
-    private static final long MOST_BYTES = 64 << 20;
-    private static final CommandWords MULTI = CommandWords.of("MULTI");
-    private static final CommandWords EXEC = CommandWords.of("EXEC");
+    private static final int CHUNK_BYTES = 256 << 10;
+    private static final long MAX_INCREMENT_BYTES = 64 << 20;
+    private static final RespCommand MULTI = RespCommand.of("MULTI");
+    private static final RespCommand EXEC = RespCommand.of("EXEC");
 
     private final Path folder;
-    private final Serial session;
-    private final Instant begun;
+    private final FileId sessionId;
+    private final Instant startedAt;
     private final List<RunFile> files;
     private final List<Position> lineage;
-    private final ByteBuf unwritten = Unpooled.buffer(CHUNK);
-    private final ByteBuf unit = Unpooled.buffer();
-    private final MessageDigest sum = DataFile.newSha256();
+    private final ByteBuf writeBuffer = Unpooled.buffer(CHUNK_BYTES);
+    private final ByteBuf unitBuffer = Unpooled.buffer();
+    private final MessageDigest digest = DataFile.newSha256();
     private final CRC32C crc = new CRC32C();
     private final Set<String> secretNames;
     private final Map<String, String> crcBySha256;
     private boolean isIndexStale;
-    private EndMark saved;
+    private EndMarker lastMarker;
     private FileChannel out;
-    private long bytes;
+    private long incrementBytes;
     private long offset;
     private int database;
 
@@ -67,80 +70,82 @@ public final class RunWriter implements AutoCloseable {
 
     private int databaseInFile = -1;
 
-    private RunWriter(Run run, Serial session) throws IOException {
+    private RunWriter(BackupRun run, FileId sessionId) throws IOException {
         RunIndex index = run.index();
         this.folder = run.folder();
-        this.session = session;
-        this.begun = index.begun();
+        this.sessionId = sessionId;
+        this.startedAt = index.startedAt();
         this.secretNames = new HashSet<>(index.secretNames());
         this.crcBySha256 = new HashMap<>(index.crcBySha256());
         this.files = new ArrayList<>(index.files());
-        RunFile former = last();
-        if (!former.isClosed()) {
-            files.remove(former.number());
-            adopt(former, run.end());
+        RunFile previous = lastFile();
+        if (!previous.isClosed()) {
+            files.remove(previous.number());
+            recoverOpenIncrement(previous, run.end());
         }
-        this.saved = last().closedAt();
-        this.offset = saved.offset();
-        this.database = saved.database();
+        this.lastMarker = lastFile().closedEnd();
+        this.offset = lastMarker.offset();
+        this.database = lastMarker.database();
         this.lineage = new ArrayList<>(index.lineage());
         lineage.removeIf(from -> from.offset() > offset);
-        this.out = nextIncrement();
+        this.out = openNextIncrement();
         if (!index.path().equals(indexPath())) {
             Files.deleteIfExists(index.path());
         }
-        if (files.stream().noneMatch(file -> file.plain().equals(former.plain()))) {
-            Files.deleteIfExists(former.onDisk());
+        if (files.stream().noneMatch(file -> file.uncompressedPath().equals(previous.uncompressedPath()))) {
+            Files.deleteIfExists(previous.actualPath());
         }
     }
 
     /**
-     * Closes the increment that a failure has left open, as far as it is sound. The increment of another process gets a new name:
-     * this may be an old copy of the folder, whose upload must not overwrite the whole increment.
+     * Closes an increment that a failure left open, keeping its intact part. An increment of another process gets a new name: this folder
+     * may be an old copy, whose upload must not overwrite the complete increment.
      */
-    private void adopt(RunFile former, EndMark listed) throws IOException {
-        EndMark end = former.hasMarks() && listed.bytes() > 0
-                ? IncrementScan.upTo(former, listed.bytes(), Long.MAX_VALUE).end()
-                : listed;
-        if (end == null || end.offset() == former.start()) {
+    private void recoverOpenIncrement(RunFile previous, EndMarker expectedEnd) throws IOException {
+        EndMarker end = previous.hasMarkers() && expectedEnd.bytes() > 0
+                ? IncrementScanner.scanTo(previous, expectedEnd.bytes(), Long.MAX_VALUE)
+                        .lastMarker()
+                : expectedEnd;
+        if (end == null || end.offset() == previous.startOffset()) {
             return;
         }
-        RunFile own = RunFile.open(folder, former.number(), former.start(), session);
-        Path draft = PrivateFiles.draft(own.plain());
-        try (FileChannel to = PrivateFiles.create(draft);
-                InputStream from = DataFile.stream(former.plain())) {
-            while (bytes < end.bytes()) {
-                byte[] chunk = from.readNBytes((int) Math.min(CHUNK, end.bytes() - bytes));
+        RunFile recovered = RunFile.withSessionName(folder, previous.number(), previous.startOffset(), sessionId);
+        Path tempPath = PrivateFiles.tempPath(recovered.uncompressedPath());
+        try (FileChannel to = PrivateFiles.create(tempPath);
+                InputStream from = DataFile.openStream(previous.uncompressedPath())) {
+            while (incrementBytes < end.bytes()) {
+                byte[] chunk = from.readNBytes((int) Math.min(CHUNK_BYTES, end.bytes() - incrementBytes));
                 if (chunk.length == 0) {
-                    throw new EOFException(former.plain() + " has become shorter");
+                    throw new EOFException(previous.uncompressedPath() + " has become shorter");
                 }
-                put(to, ByteBuffer.wrap(chunk));
+                writeAndHash(to, ByteBuffer.wrap(chunk));
             }
-            EndMark closing = mark(to, end.offset(), end.database(), end.time());
-            PrivateFiles.rename(draft, own.plain());
-            files.add(withChecksums(own, closing));
+            EndMarker closing = writeMarker(to, end.offset(), end.database(), end.time());
+            PrivateFiles.rename(tempPath, recovered.uncompressedPath());
+            files.add(withChecksums(recovered, closing));
         } finally {
-            Files.deleteIfExists(draft);
+            Files.deleteIfExists(tempPath);
         }
     }
 
     /**
-     * Makes a run from a snapshot, which may still be arriving. The folder gets its name only when the snapshot is whole.
+     * Creates a run from a snapshot, which may still be arriving. The folder is moved into place only when the snapshot is complete.
      *
-     * @param session as {@link Archive#session}
+     * @param sessionId the file ID of this backup process
      * @param start the position of the snapshot, and the database that its stream has selected
      */
-    public static RunWriter begin(Path folder, Serial session, SnapshotBytes snapshot, StreamStart start, Instant now)
+    public static RunWriter create(
+            Path folder, FileId sessionId, SnapshotBytes snapshot, StreamStart start, Instant now)
             throws IOException, InterruptedException {
-        Path draft = PrivateFiles.draft(folder);
+        Path tempPath = PrivateFiles.tempPath(folder);
         try {
-            PrivateFiles.folder(PrivateFiles.folder(draft).resolve(RunFile.FOLDER));
-            RunFile base = RunFile.open(draft, 0, start.offset());
+            PrivateFiles.createSubfolder(PrivateFiles.createSubfolder(tempPath).resolve(RunFile.AOF_FOLDER));
+            RunFile base = RunFile.withStandardName(tempPath, 0, start.offset());
             MessageDigest hash = DataFile.newSha256();
             CRC32C crc = new CRC32C();
             long size = 0;
-            try (FileChannel to = PrivateFiles.create(base.plain())) {
-                for (ByteBuffer chunk = ByteBuffer.allocate(CHUNK); snapshot.read(size, chunk.clear()) >= 0; ) {
+            try (FileChannel to = PrivateFiles.create(base.uncompressedPath())) {
+                for (ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES); snapshot.read(size, chunk.clear()) >= 0; ) {
                     size += chunk.position();
                     hash.update(chunk.array(), 0, chunk.position());
                     crc.update(chunk.array(), 0, chunk.position());
@@ -148,204 +153,216 @@ public final class RunWriter implements AutoCloseable {
                 }
                 to.force(true);
             }
-            EndMark end = new EndMark(start.offset(), start.database(), now, size);
+            EndMarker end = new EndMarker(start.offset(), start.database(), now, size);
             String sha256 = HexFormat.of().formatHex(hash.digest());
             new RunIndex(
-                            draft.resolve(RunIndex.PREFIX + session),
+                            tempPath.resolve(RunIndex.PREFIX + sessionId),
                             now,
-                            List.of(new Position(start.history(), start.offset())),
-                            List.of(base.closed(end, sha256)),
+                            List.of(new Position(start.replicationId(), start.offset())),
+                            List.of(base.asClosed(end, sha256)),
                             Set.of(),
-                            Map.of(sha256, CheckedText.hex(crc.getValue())),
+                            Map.of(sha256, ChecksummedText.hex(crc.getValue())),
                             null)
                     .write();
-            PrivateFiles.rename(draft, folder);
+            PrivateFiles.rename(tempPath, folder);
         } finally {
-            PrivateFiles.delete(draft);
+            PrivateFiles.deleteRecursively(tempPath);
         }
-        return resume(folder, session);
+        return resume(folder, sessionId);
     }
 
-    /** Goes on where a run ends, in a new increment. */
-    public static RunWriter resume(Path folder, Serial session) throws IOException {
-        List<Path> indexes = RunIndex.of(folder);
+    /** Resumes at the end of a run, in a new increment. */
+    public static RunWriter resume(Path folder, FileId sessionId) throws IOException {
+        List<Path> indexes = RunIndex.listIndexFiles(folder);
         return new RunWriter(
-                new Run(0, session, RunIndex.read(indexes.get(indexes.size() - 1)), true, Set.of()), session);
+                new BackupRun(0, sessionId, RunIndex.read(indexes.get(indexes.size() - 1)), true, Set.of()), sessionId);
     }
 
-    private RunFile last() {
+    private RunFile lastFile() {
         return files.get(files.size() - 1);
     }
 
     private Path indexPath() {
-        return folder.resolve(RunIndex.PREFIX + session);
+        return folder.resolve(RunIndex.PREFIX + sessionId);
     }
 
     private void writeIndex() throws IOException {
-        new RunIndex(indexPath(), begun, lineage, files, secretNames, crcBySha256, null).write();
+        new RunIndex(indexPath(), startedAt, lineage, files, secretNames, crcBySha256, null).write();
         isIndexStale = false;
     }
 
-    private FileChannel nextIncrement() throws IOException {
-        files.add(RunFile.open(folder, files.size(), offset, session));
-        PrivateFiles.create(last().plain()).close();
+    private FileChannel openNextIncrement() throws IOException {
+        files.add(RunFile.withSessionName(folder, files.size(), offset, sessionId));
+        PrivateFiles.create(lastFile().uncompressedPath()).close();
         writeIndex();
         crc.reset();
-        bytes = 0;
+        incrementBytes = 0;
         offsetInFile = offset;
         databaseInFile = -1;
-        return FileChannel.open(last().plain(), StandardOpenOption.WRITE);
+        return FileChannel.open(lastFile().uncompressedPath(), StandardOpenOption.WRITE);
     }
 
     /** Reads its closed files, and returns the first that fails its checksum. */
     public Optional<Path> findDamagedFile() {
         return files.stream()
                 .filter(file -> file.isClosed() && failsChecksum(file))
-                .map(RunFile::onDisk)
+                .map(RunFile::actualPath)
                 .findFirst();
     }
 
     private boolean failsChecksum(RunFile file) {
         String expected = crcBySha256.get(file.sha256());
         if (expected == null) {
-            return RunFile.failsChecksum(new ServerFiles.Part(file.plain(), ServerFiles.Part.WHOLE, file.sha256()));
+            return RunFile.failsChecksum(
+                    new ServerFiles.Part(file.uncompressedPath(), ServerFiles.Part.WHOLE, file.sha256()));
         }
-        try (CheckedInputStream in = new CheckedInputStream(DataFile.stream(file.plain()), new CRC32C())) {
+        try (CheckedInputStream in =
+                new CheckedInputStream(DataFile.openStream(file.uncompressedPath()), new CRC32C())) {
             in.transferTo(OutputStream.nullOutputStream());
-            return !expected.equals(CheckedText.hex(in.getChecksum().getValue()));
+            return !expected.equals(ChecksummedText.hex(in.getChecksum().getValue()));
         } catch (IOException e) {
             return true;
         }
     }
 
-    /** Where its stream goes on. */
-    public StreamStart end() {
+    /** The position at which replication must resume. */
+    public StreamStart endPosition() {
         return new StreamStart(lineage.get(lineage.size() - 1).history(), offset, database);
     }
 
-    /** The stream is in this history from the present end on. */
-    public void follow(String history) {
-        if (!history.equals(lineage.get(lineage.size() - 1).history())) {
-            lineage.add(new Position(history, offset));
+    /** Sets the replication ID that applies from the current offset on. */
+    public void setReplicationId(String replicationId) {
+        if (!replicationId.equals(lineage.get(lineage.size() - 1).history())) {
+            lineage.add(new Position(replicationId, offset));
             isIndexStale = true;
         }
     }
 
-    /** The source has run a command under this name. A target with the same settings knows it only by that. */
-    public void renamed(String secretName) {
-        isIndexStale |= secretNames.add(CheckedText.oneLine(secretName));
+    /** Records the name under which the source ran a renamed command. A target with the same configuration knows only that name. */
+    public void recordRenamedCommand(String secretName) {
+        isIndexStale |= secretNames.add(ChecksummedText.toSingleLine(secretName));
     }
 
-    /** @param storedForm gives each command as it is written, or null to leave it out */
-    public void append(Unit next, IntFunction<@Nullable CommandWords> storedForm) throws IOException {
-        unit.clear();
-        for (int i = 0; i < next.count(); i++) {
-            CommandWords words = storedForm.apply(i);
-            if (words == null) {
+    /**
+     * Appends one command or transaction.
+     *
+     * @param storedForm returns the command to store for each index, or null to omit it
+     */
+    public void append(ReplicationUnit unit, IntFunction<@Nullable RespCommand> storedForm) throws IOException {
+        unitBuffer.clear();
+        for (int i = 0; i < unit.commandCount(); i++) {
+            RespCommand command = storedForm.apply(i);
+            if (command == null) {
                 continue;
             }
-            boolean isFirst = !unit.isReadable();
-            if (databaseInFile != next.database(i)) {
-                databaseInFile = next.database(i);
-                CommandWords.select(databaseInFile).writeTo(unit);
+            boolean isFirst = !unitBuffer.isReadable();
+            if (databaseInFile != unit.database(i)) {
+                databaseInFile = unit.database(i);
+                RespCommand.select(databaseInFile).writeTo(unitBuffer);
             }
-            if (isFirst && next.isTransaction()) {
-                MULTI.writeTo(unit);
+            if (isFirst && unit.isTransaction()) {
+                MULTI.writeTo(unitBuffer);
             }
-            words.writeTo(unit);
+            command.writeTo(unitBuffer);
         }
-        if (unit.isReadable()) {
-            if (next.isTransaction()) {
-                EXEC.writeTo(unit);
+        if (unitBuffer.isReadable()) {
+            if (unit.isTransaction()) {
+                EXEC.writeTo(unitBuffer);
             }
-            if (offsetInFile < 0 || offsetInFile + unit.readableBytes() != next.to()) {
-                unwritten.writeCharSequence(IncrementScan.OFFSET + next.to() + "\r\n", StandardCharsets.US_ASCII);
+            if (offsetInFile < 0 || offsetInFile + unitBuffer.readableBytes() != unit.endOffset()) {
+                writeBuffer.writeCharSequence(
+                        IncrementScanner.OFFSET_PREFIX + unit.endOffset() + "\r\n", StandardCharsets.US_ASCII);
             }
-            offsetInFile = next.to();
-            unwritten.writeBytes(unit);
+            offsetInFile = unit.endOffset();
+            writeBuffer.writeBytes(unitBuffer);
         }
-        offset = next.to();
-        database = next.databaseAfter();
-        if (unwritten.readableBytes() >= CHUNK) {
-            write();
+        offset = unit.endOffset();
+        database = unit.databaseAfter();
+        if (writeBuffer.readableBytes() >= CHUNK_BYTES) {
+            flushBuffer();
         }
     }
 
-    private void write() throws IOException {
+    private void flushBuffer() throws IOException {
         // Writes after a hole could never be restored. A run that is gone as a whole gets a new snapshot anyway.
-        if (PrivateFiles.size(last().plain()) != bytes && Files.exists(indexPath())) {
-            throw new IOException("another program has cut, extended or deleted " + last().plain());
+        if (PrivateFiles.size(lastFile().uncompressedPath()) != incrementBytes && Files.exists(indexPath())) {
+            throw new IOException(
+                    "another program has cut, extended or deleted " + lastFile().uncompressedPath());
         }
-        put(out, unwritten.nioBuffer());
-        unwritten.clear();
-        if (unwritten.capacity() > 4 * CHUNK) { // a large value is over
-            unwritten.capacity(CHUNK);
-            unit.clear().capacity(CHUNK);
+        writeAndHash(out, writeBuffer.nioBuffer());
+        writeBuffer.clear();
+        if (writeBuffer.capacity() > 4 * CHUNK_BYTES) { // shrink after a large value
+            writeBuffer.capacity(CHUNK_BYTES);
+            unitBuffer.clear().capacity(CHUNK_BYTES);
         }
     }
 
-    private void put(FileChannel to, ByteBuffer piece) throws IOException {
-        PrivateFiles.write(to, piece.duplicate());
-        sum.update(piece.duplicate());
-        crc.update(piece.duplicate());
-        bytes += piece.remaining();
+    private void writeAndHash(FileChannel to, ByteBuffer data) throws IOException {
+        PrivateFiles.write(to, data.duplicate());
+        digest.update(data.duplicate());
+        crc.update(data.duplicate());
+        incrementBytes += data.remaining();
     }
 
-    private EndMark mark(FileChannel to, long at, int selected, Instant now) throws IOException {
-        put(to, StandardCharsets.US_ASCII.encode(EndMark.line(at, selected, now, bytes, crc.getValue())));
+    private EndMarker writeMarker(FileChannel to, long endOffset, int selectedDatabase, Instant now)
+            throws IOException {
+        writeAndHash(
+                to,
+                StandardCharsets.US_ASCII.encode(
+                        EndMarker.formatLine(endOffset, selectedDatabase, now, incrementBytes, crc.getValue())));
         to.force(false);
-        return new EndMark(at, selected, now, bytes);
+        return new EndMarker(endOffset, selectedDatabase, now, incrementBytes);
     }
 
-    /** Puts everything on the disk, and begins the next increment if this one is large, or is to be closed. */
-    public void commit(Instant now, boolean closes) throws IOException {
-        save(now);
-        if (bytes >= MOST_BYTES || (bytes > 0 && closes)) {
+    /** Syncs to disk, and starts a new increment if the current one is full or {@code rotate} is set. */
+    public void commit(Instant now, boolean rotate) throws IOException {
+        syncToDisk(now);
+        if (incrementBytes >= MAX_INCREMENT_BYTES || (incrementBytes > 0 && rotate)) {
             closeIncrement();
-            out = nextIncrement();
+            out = openNextIncrement();
         }
     }
 
-    private void save(Instant now) throws IOException {
-        write();
+    private void syncToDisk(Instant now) throws IOException {
+        flushBuffer();
         if (isIndexStale) {
             writeIndex();
         }
-        if (offset != saved.offset()) {
+        if (offset != lastMarker.offset()) {
             out.force(false);
-            saved = mark(out, offset, database, now);
+            lastMarker = writeMarker(out, offset, database, now);
         }
     }
 
     private void closeIncrement() throws IOException {
         out.close();
-        files.set(files.size() - 1, withChecksums(last(), saved));
+        files.set(files.size() - 1, withChecksums(lastFile(), lastMarker));
     }
 
-    private RunFile withChecksums(RunFile increment, EndMark end) {
-        String sha256 = HexFormat.of().formatHex(sum.digest());
-        crcBySha256.put(sha256, CheckedText.hex(crc.getValue()));
-        return increment.closed(end, sha256);
+    private RunFile withChecksums(RunFile increment, EndMarker end) {
+        String sha256 = HexFormat.of().formatHex(digest.digest());
+        crcBySha256.put(sha256, ChecksummedText.hex(crc.getValue()));
+        return increment.asClosed(end, sha256);
     }
 
-    /** Puts everything on the disk, and closes the last increment. */
+    /** Syncs to disk, and closes the last increment. */
     public void finish(Instant now) throws IOException {
-        save(now);
-        if (bytes > 0) {
+        syncToDisk(now);
+        if (incrementBytes > 0) {
             closeIncrement();
             writeIndex();
         } else {
-            Path empty = files.remove(files.size() - 1).plain();
+            Path empty = files.remove(files.size() - 1).uncompressedPath();
             writeIndex();
             Files.deleteIfExists(empty);
         }
     }
 
     /** Whether a new snapshot is due: this one is old or from the future, or a restore would spend most of its time on the increments. */
-    public boolean isDue(Duration every, Instant now) {
-        long stream = offset - files.get(0).start();
-        return Duration.between(begun, now).abs().compareTo(every) > 0
-                || stream > Math.max(1L << 30, 3 * files.get(0).closedAt().bytes());
+    public boolean isSnapshotDue(Duration snapshotInterval, Instant now) {
+        long streamBytes = offset - files.get(0).startOffset();
+        return Duration.between(startedAt, now).abs().compareTo(snapshotInterval) > 0
+                || streamBytes > Math.max(1L << 30, 3 * files.get(0).closedEnd().bytes());
     }
 
     @Override

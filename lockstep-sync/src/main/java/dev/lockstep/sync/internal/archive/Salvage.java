@@ -18,24 +18,33 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The last resort where a backup has no moment: each shard by itself, as far as its runs go. */
+/**
+ * The last-resort restore for a backup without a usable moment (a recorded position of all shards at one time). It restores each shard
+ * independently, from the run (snapshot and later writes) that reaches furthest.
+ */
 final class Salvage {
 
     /**
-     * @param slots as last seen; null if no moment names its history
-     * @param seenAt the time of that moment
+     * How far one run can restore its shard.
+     *
+     * @param completeUntil the time up to which {@code offset} includes all writes
+     * @param slots the shard's last recorded slots; null if no moment has one of the run's replication IDs
      */
-    private record Piece(
-            Run run, long offset, Instant time, @Nullable ShardSlots slots, Instant seenAt) {}
+    private record ShardCandidate(
+            BackupRun run,
+            long offset,
+            Instant completeUntil,
+            @Nullable ShardSlots slots,
+            Instant slotsObservedAt) {}
 
-    /** One shard of a moment. */
-    private record Seen(Instant time, RecordedMoment.Part part) {
-        static Seen in(RecordedMoment moment, int shard) {
-            return new Seen(moment.time(), moment.shards().get(shard));
+    /** One shard's state in a moment. */
+    private record Observation(Instant time, RecordedMoment.ShardState state) {
+        static Observation of(RecordedMoment moment, int shard) {
+            return new Observation(moment.time(), moment.shards().get(shard));
         }
 
         long offset() {
-            return part.position().offset();
+            return state.position().offset();
         }
     }
 
@@ -45,163 +54,179 @@ final class Salvage {
      * @param until no write is taken that came after this time; {@link Instant#MAX} to take all
      * @return null if no snapshot is that old
      */
-    static @Nullable RestorePoint of(BackupFolder backup, Instant until) throws IOException {
-        Map<Integer, Piece> furthest = new TreeMap<>();
-        for (Run run : runs(backup)) {
-            Piece piece = run.hasSnapshotFile() ? piece(run, backup.files().byClock, until) : null;
-            if (piece != null) {
-                furthest.merge(run.shard(), piece, (older, newer) -> isBetter(older, newer, until) ? older : newer);
+    static @Nullable RestorePoint findRestorePoint(BackupFolder backup, Instant until) throws IOException {
+        Map<Integer, ShardCandidate> bestByShard = new TreeMap<>();
+        for (BackupRun run : allRuns(backup)) {
+            ShardCandidate candidate =
+                    run.hasSnapshotFile() ? candidateOf(run, backup.metadata().periodicMomentFiles, until) : null;
+            if (candidate != null) {
+                bestByShard.merge(
+                        run.shard(), candidate, (older, newer) -> isOlderBetter(older, newer, until) ? older : newer);
             }
         }
-        List<Piece> pieces = new ArrayList<>(furthest.values());
-        pieces.sort(
-                Comparator.comparing(Piece::seenAt).thenComparing(Piece::time).reversed());
+        List<ShardCandidate> candidates = new ArrayList<>(bestByShard.values());
+        candidates.sort(Comparator.comparing(ShardCandidate::slotsObservedAt)
+                .thenComparing(ShardCandidate::completeUntil)
+                .reversed());
 
         List<RestorePoint.Shard> shards = new ArrayList<>();
-        List<String> leftOut = new ArrayList<>(backup.damage());
-        List<Piece> taken = new ArrayList<>();
+        List<String> losses = new ArrayList<>(backup.damage());
+        List<ShardCandidate> selected = new ArrayList<>();
         Map<Path, String> damage = new LinkedHashMap<>();
-        BitSet lacking = SlotSets.all();
+        BitSet uncoveredSlots = SlotSets.all();
         Instant latest = Instant.EPOCH;
-        for (Piece piece : pieces) {
-            ShardSlots known = piece.slots == null ? new ShardSlots(List.of(), List.of()) : piece.slots;
-            BitSet owned = SlotRange.toSet(known.owned());
-            owned.and(lacking);
-            if (owned.isEmpty() && !known.owned().isEmpty()) {
+        for (ShardCandidate candidate : candidates) {
+            ShardSlots knownSlots = candidate.slots == null ? new ShardSlots(List.of(), List.of()) : candidate.slots;
+            BitSet owned = SlotRange.toSet(knownSlots.owned());
+            owned.and(uncoveredSlots);
+            if (owned.isEmpty() && !knownSlots.owned().isEmpty()) {
                 continue; // its slots went to other shards later
             }
-            lacking.andNot(owned);
-            // Slots may have come to it since its last moment.
-            boolean ranOn = piece.time.isAfter(piece.seenAt.plus(MomentLimits.GAP_WHEN_READING));
-            BitSet others = ranOn ? SlotSets.all() : SlotRange.toSet(known.importing());
-            others.andNot(owned);
+            uncoveredSlots.andNot(owned);
+            // The shard may have gained slots since its last moment.
+            boolean extendsPastLastMoment =
+                    candidate.completeUntil.isAfter(candidate.slotsObservedAt.plus(MomentLimits.READER_GAP_THRESHOLD));
+            BitSet possiblyImported = extendsPastLastMoment ? SlotSets.all() : SlotRange.toSet(knownSlots.importing());
+            possiblyImported.andNot(owned);
             shards.add(RestorePoint.Shard.of(
-                    piece.run,
-                    piece.run.upTo(piece.offset, damage::put),
-                    new ShardSlots(SlotRange.of(owned), SlotRange.of(others))));
+                    candidate.run,
+                    candidate.run.filesUpTo(candidate.offset, damage::put),
+                    new ShardSlots(SlotRange.of(owned), SlotRange.of(possiblyImported))));
             // The folder does not know the damage of a run without an index.
-            Optional.ofNullable(piece.run.damage())
-                    .filter(text -> !leftOut.contains(text))
-                    .ifPresent(leftOut::add);
-            boolean isOneOfSeveral = piece.slots == null ? pieces.size() > 1 : !known.equals(ShardSlots.ALL);
-            leftOut.add("What was written to " + Run.SHARD + piece.run.shard() + " after " + piece.time
-                    + (isOneOfSeveral ? ", and any keys that moved there since" : ""));
-            taken.add(piece);
-            latest = piece.time.isAfter(latest) ? piece.time : latest;
+            Optional.ofNullable(candidate.run.damage())
+                    .filter(text -> !losses.contains(text))
+                    .ifPresent(losses::add);
+            boolean isOneOfSeveral =
+                    candidate.slots == null ? candidates.size() > 1 : !knownSlots.equals(ShardSlots.ALL);
+            losses.add("What was written to " + BackupRun.SHARD_PREFIX + candidate.run.shard() + " after "
+                    + candidate.completeUntil + (isOneOfSeveral ? ", and any keys that moved there since" : ""));
+            selected.add(candidate);
+            latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
         }
-        // A piece ends before such damage, so its time is wrong, and another run may go further.
-        List<Path> unforeseen = damage.keySet().stream()
-                .filter(file ->
-                        RunFile.hasMarks(file) && !backup.files().damagedFiles.contains(file))
+        // A candidate ends before newly found damage, so its time is wrong, and another run may reach further.
+        List<Path> newlyDamaged = damage.keySet().stream()
+                .filter(file -> RunFile.hasMarkers(file)
+                        && !backup.metadata().damagedFiles.contains(file))
                 .toList();
-        if (!unforeseen.isEmpty()) {
-            return of(backup.withDamaged(unforeseen), until);
+        if (!newlyDamaged.isEmpty()) {
+            return findRestorePoint(backup.withDamaged(newlyDamaged), until);
         }
-        leftOut.addAll(damage.values());
-        if (!lacking.isEmpty() && pieces.stream().allMatch(piece -> piece.slots != null)) {
-            leftOut.add("The keys of the slots " + SlotRange.text(SlotRange.of(lacking))
+        losses.addAll(damage.values());
+        if (!uncoveredSlots.isEmpty() && candidates.stream().allMatch(candidate -> candidate.slots != null)) {
+            losses.add("The keys of the slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
                     + ", of which no snapshot can be used, and any keys that were moving to their shard");
         }
-        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, flushWarnings(taken), leftOut);
+        return shards.isEmpty() ? null : new RestorePoint(latest, false, null, shards, flushWarnings(selected), losses);
     }
 
-    /** Reads all their increments. */
-    private static List<String> flushWarnings(List<Piece> pieces) throws IOException {
+    /** Warns of each candidate that replays a flush. Reads all their AOF files. */
+    private static List<String> flushWarnings(List<ShardCandidate> candidates) throws IOException {
         List<String> warnings = new ArrayList<>();
-        for (Piece piece : pieces) {
-            piece.run.findFlush(
-                    piece.offset,
-                    (command, before) -> warnings.add("This salvage repeats a " + command + " of " + Run.SHARD
-                            + piece.run.shard() + ". To leave it out, choose " + before.time()
-                            + " or an earlier time with --until"));
+        for (ShardCandidate candidate : candidates) {
+            candidate.run.findFlush(
+                    candidate.offset,
+                    (command, before) ->
+                            warnings.add("This salvage repeats a " + command + " of " + BackupRun.SHARD_PREFIX
+                                    + candidate.run.shard() + ". To leave it out, choose " + before.time()
+                                    + " or an earlier time with --until"));
         }
         return warnings;
     }
 
     /** Oldest first, including those that have lost their index. */
-    private static List<Run> runs(BackupFolder backup) throws IOException {
-        List<Run> runs = new ArrayList<>(backup.runs());
-        for (UnindexedRun run : backup.files().unindexed) {
-            run.rebuild(backup.files().damagedFiles).ifPresent(runs::add);
+    private static List<BackupRun> allRuns(BackupFolder backup) throws IOException {
+        List<BackupRun> runs = new ArrayList<>(backup.runs());
+        for (UnindexedRun run : backup.metadata().unindexedRuns) {
+            run.rebuild(backup.metadata().damagedFiles).ifPresent(runs::add);
         }
-        runs.sort(Comparator.comparing(Run::serial));
+        runs.sort(Comparator.comparing(BackupRun::id));
         return runs;
     }
 
     /** Runs overlap, so one may end before the one that it followed. */
-    private static boolean isBetter(Piece older, Piece newer, Instant until) {
-        boolean mayEndEarly = newer.run.damage() != null || isLate(newer.run, until);
+    private static boolean isOlderBetter(ShardCandidate older, ShardCandidate newer, Instant until) {
+        boolean mayEndEarly = newer.run.damage() != null || startedAfter(newer.run, until);
         boolean goesFurther =
-                older.run.index().history().equals(newer.run.index().history())
+                older.run.index().lastReplicationId().equals(newer.run.index().lastReplicationId())
                         ? older.offset > newer.offset
-                        : mayEndEarly && older.time.isAfter(newer.time);
-        return older.run.intactEnd() >= 0 && (newer.run.intactEnd() < 0 || goesFurther);
+                        : mayEndEarly && older.completeUntil.isAfter(newer.completeUntil);
+        return older.run.intactEndOffset() >= 0 && (newer.run.intactEndOffset() < 0 || goesFurther);
     }
 
-    private static boolean isLate(Run run, Instant until) {
-        return run.index().begun().isAfter(until);
+    private static boolean startedAfter(BackupRun run, Instant until) {
+        return run.index().startedAt().isAfter(until);
     }
 
-    /** Null for a late run, unless an earlier moment has reached it: a snapshot arrives some time after the server took it. */
-    private static @Nullable Piece piece(Run run, List<MomentFile> files, Instant until) throws IOException {
-        Seen last = lastSeen(run, files, seen -> !seen.time.isAfter(until));
-        boolean isReached = last != null && run.index().passes(last.part.position());
-        if (isLate(run, until) && !isReached) {
+    /**
+     * Returns null for a run that started after {@code until}, unless an earlier moment lies within it: a snapshot arrives some time after
+     * the server took it.
+     */
+    private static @Nullable ShardCandidate candidateOf(BackupRun run, List<MomentFile> files, Instant until)
+            throws IOException {
+        Observation last = lastObservation(run, files, observation -> !observation.time.isAfter(until));
+        boolean isMomentInRun = last != null && run.index().isOnLineage(last.state.position());
+        if (startedAfter(run, until) && !isMomentInRun) {
             return null;
         }
-        long end = Math.max(run.start(), run.intactEnd());
+        long end = Math.max(run.startOffset(), run.intactEndOffset());
         long offset = end;
-        Instant arrived = run.writtenAt(end);
-        EndMark mark = run.writtenAt().isAfter(until) ? run.lastMark(until) : null;
-        if (mark != null && mark.offset() < end) {
-            offset = mark.offset();
-            arrived = mark.time();
+        Instant arrivedAt = run.writtenAt(end);
+        EndMarker marker = run.writtenAt().isAfter(until) ? run.lastMarkerUpTo(until) : null;
+        if (marker != null && marker.offset() < end) {
+            offset = marker.offset();
+            arrivedAt = marker.time();
         }
         if (last == null) {
-            return new Piece(run, offset, wholeUntil(run, files, offset, arrived), null, Instant.EPOCH);
+            return new ShardCandidate(
+                    run, offset, estimateCompleteUntil(run, files, offset, arrivedAt), null, Instant.EPOCH);
         }
-        if (isReached && last.offset() > offset) {
+        if (isMomentInRun && last.offset() > offset) {
             offset = Math.min(end, last.offset());
-            arrived = run.writtenAt(offset);
+            arrivedAt = run.writtenAt(offset);
         }
-        boolean endsAtMoment = isReached && last.offset() == offset;
-        return new Piece(
+        boolean endsAtMoment = isMomentInRun && last.offset() == offset;
+        return new ShardCandidate(
                 run,
                 offset,
-                endsAtMoment ? last.time : wholeUntil(run, files, offset, arrived),
-                last.part.slots(),
+                endsAtMoment ? last.time : estimateCompleteUntil(run, files, offset, arrivedAt),
+                last.state.slots(),
                 last.time);
     }
 
-    /** Until when an offset has all writes. That is long before it arrived if the snapshot was slow, or the stream was behind. */
-    private static Instant wholeUntil(Run run, List<MomentFile> files, long offset, Instant arrived)
+    /**
+     * The time up to which an offset includes all writes. That is long before its arrival if the snapshot was slow or the stream lagged.
+     */
+    private static Instant estimateCompleteUntil(BackupRun run, List<MomentFile> files, long offset, Instant arrivedAt)
             throws IOException {
-        Seen atArrival = lastSeen(run, files, seen -> !seen.time.isAfter(arrived));
-        if (offset > run.start() && (atArrival == null || atArrival.offset() <= offset)) {
-            return arrived;
+        Observation atArrival = lastObservation(run, files, observation -> !observation.time.isAfter(arrivedAt));
+        if (offset > run.startOffset() && (atArrival == null || atArrival.offset() <= offset)) {
+            return arrivedAt;
         }
-        Seen covered = lastSeen(run, files, seen -> !seen.time.isAfter(arrived) && seen.offset() <= offset);
-        Optional<Instant> taken =
-                SnapshotOrigin.of(run.folder()).map(SnapshotOrigin::taken).filter(time -> !time.isAfter(arrived));
-        return Stream.concat(Stream.ofNullable(covered).map(Seen::time), taken.stream())
+        Observation covered = lastObservation(
+                run, files, observation -> !observation.time.isAfter(arrivedAt) && observation.offset() <= offset);
+        Optional<Instant> snapshotTime = SnapshotOrigin.read(run.folder())
+                .map(SnapshotOrigin::createdAt)
+                .filter(time -> !time.isAfter(arrivedAt));
+        return Stream.concat(Stream.ofNullable(covered).map(Observation::time), snapshotTime.stream())
                 .max(Comparator.naturalOrder())
-                .orElse(arrived);
+                .orElse(arrivedAt);
     }
 
-    /** The last moment of a run's histories that meets a condition. In each file, the moments that meet it must come first. */
-    private static @Nullable Seen lastSeen(Run run, List<MomentFile> files, Predicate<Seen> wanted) throws IOException {
+    /** The last matching observation of the run's shard. In each file, the matching moments must come first. */
+    private static @Nullable Observation lastObservation(
+            BackupRun run, List<MomentFile> files, Predicate<Observation> condition) throws IOException {
         for (int i = files.size() - 1; i >= 0; i--) {
             MomentFile file = files.get(i);
-            List<String> histories = file.first().histories();
-            int shard = IntStream.range(0, histories.size())
-                    .filter(place -> run.index().follows(histories.get(place)))
+            List<String> replicationIds = file.first().replicationIds();
+            int shard = IntStream.range(0, replicationIds.size())
+                    .filter(index -> run.index().hasReplicationId(replicationIds.get(index)))
                     .findFirst()
                     .orElse(-1);
-            if (shard >= 0 && wanted.test(Seen.in(file.first(), shard))) {
-                return file.all().moments().stream()
-                        .map(moment -> Seen.in(moment, shard))
-                        .filter(wanted)
-                        .reduce(Seen.in(file.first(), shard), (earlier, later) -> later);
+            if (shard >= 0 && condition.test(Observation.of(file.first(), shard))) {
+                return file.readAll().moments().stream()
+                        .map(moment -> Observation.of(moment, shard))
+                        .filter(condition)
+                        .reduce(Observation.of(file.first(), shard), (earlier, later) -> later);
             }
         }
         return null;

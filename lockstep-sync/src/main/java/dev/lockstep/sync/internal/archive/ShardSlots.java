@@ -9,9 +9,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The slots in which a primary had keys at a moment. Immutable.
+ * The slots in which a primary had keys when a backup recorded a restore point. Immutable.
  *
- * @param importing those that were on their way to it. Their owner has the other keys
+ * @param importing the slots that were migrating to it. Their owner has the remaining keys
  */
 public record ShardSlots(List<SlotRange> owned, List<SlotRange> importing) {
     public static final ShardSlots ALL = new ShardSlots(List.of(SlotRange.ALL), List.of());
@@ -20,12 +20,12 @@ public record ShardSlots(List<SlotRange> owned, List<SlotRange> importing) {
     static ShardSlots parse(String text) {
         List<SlotRange> owned = new ArrayList<>();
         List<SlotRange> importing = new ArrayList<>();
-        for (String word : text.split(" ", -1)) {
-            boolean imports = word.startsWith("+");
-            String[] ends = word.substring(imports ? 1 : 0).split("-", 2);
-            int first = (int) CheckedText.number(ends[0], KeySlot.COUNT - 1);
+        for (String token : text.split(" ", -1)) {
+            boolean imports = token.startsWith("+");
+            String[] bounds = token.substring(imports ? 1 : 0).split("-", 2);
+            int first = (int) ChecksummedText.parseNumber(bounds[0], KeySlot.COUNT - 1);
             (imports ? importing : owned).add(new SlotRange(first, (int)
-                    CheckedText.number(ends[ends.length - 1], KeySlot.COUNT - 1)));
+                    ChecksummedText.parseNumber(bounds[bounds.length - 1], KeySlot.COUNT - 1)));
         }
         return new ShardSlots(List.copyOf(owned), List.copyOf(importing));
     }

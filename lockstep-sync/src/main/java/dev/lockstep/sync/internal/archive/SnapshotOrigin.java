@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
-import dev.lockstep.sync.internal.rdb.SnapshotFacts;
+import dev.lockstep.sync.internal.rdb.SnapshotMetadata;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -11,19 +11,20 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Where and when a server took the snapshot of a run, as the snapshot itself says.
+ * The replication position and creation time of a backed-up RDB snapshot, from its auxiliary fields.
  *
- * @param taken by the server's clock, rounded down to a second
+ * @param createdAt by the server's clock, rounded down to a second
  */
-record SnapshotOrigin(Position position, Instant taken) {
+record SnapshotOrigin(Position position, Instant createdAt) {
 
-    /** Empty if the snapshot does not say, or cannot be read. */
-    static Optional<SnapshotOrigin> of(Path run) throws InterruptedIOException {
-        try (DataFile file = DataFile.openOrPacked(RunFile.open(run, 0, 0).plain())) {
-            SnapshotFacts facts = RdbSplitter.factsOf(file);
+    /** Returns empty if the snapshot lacks these fields or cannot be read. */
+    static Optional<SnapshotOrigin> read(Path runFolder) throws InterruptedIOException {
+        try (DataFile file = DataFile.openOrCompressed(
+                RunFile.withStandardName(runFolder, 0, 0).uncompressedPath())) {
+            SnapshotMetadata facts = RdbSplitter.factsOf(file);
             return Optional.of(new SnapshotOrigin(
-                    new Position(facts.text("repl-id"), CheckedText.number(facts.text("repl-offset"))),
-                    CheckedText.time(CheckedText.number(facts.text("ctime")) + "000")));
+                    new Position(facts.text("repl-id"), ChecksummedText.parseNumber(facts.text("repl-offset"))),
+                    ChecksummedText.parseTime(ChecksummedText.parseNumber(facts.text("ctime")) + "000")));
         } catch (IOException | IllegalArgumentException e) {
             return Optional.empty();
         } catch (InterruptedException e) {

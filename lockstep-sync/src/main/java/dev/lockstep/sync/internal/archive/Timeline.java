@@ -16,134 +16,149 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Joins moments and runs: which moments are sound, which runs they need, and where moments are missing. Immutable. */
+/**
+ * Determines which moments of a backup are restorable, which runs they need, and where the gaps are. Immutable.
+ *
+ * <p>A <em>run</em> is a shard's snapshot and the writes after it. A <em>moment</em> records the replication positions of all shards at one
+ * time, and is restorable if runs contain them all. Periodic moments are recorded every second; named ones on request ("exact") or before a
+ * key loss (an incident).
+ */
 final class Timeline {
 
-    static final String NO_DATA = "the backup lacks the writes of a shard";
+    static final String MISSING_WRITES_REASON = "the backup lacks the writes of a shard";
 
     /**
-     * Sound moments of one file that follow each other, and need the same runs.
+     * Consecutive restorable moments of one file that need the same runs. A named moment is a segment by itself.
      *
-     * @param gap why moments are missing before it; null if none are
+     * @param gapReason why moments are missing before the segment; null if none are
      */
-    record Stretch(
+    record Segment(
             MomentFile file,
             RecordedMoment first,
             RecordedMoment last,
-            List<Run> runs,
-            @Nullable String gap) {
+            List<BackupRun> runs,
+            @Nullable String gapReason) {
 
-        /** Reads all its moments, with their true slots. They end before any damage in the file. */
-        List<RecordedMoment> moments() throws IOException {
-            return file.all().moments().stream()
-                    .filter(one ->
-                            !one.time().isBefore(first.time()) && !one.time().isAfter(last.time()))
+        /** Reads the segment's moments with their actual slots, up to any damage in the file. */
+        List<RecordedMoment> readMoments() throws IOException {
+            return file.readAll().moments().stream()
+                    .filter(moment -> !moment.time().isBefore(first.time())
+                            && !moment.time().isAfter(last.time()))
                     .toList();
         }
     }
 
-    private final List<Run> runs;
-    private final BiPredicate<Run, Position> holds;
-    private final List<Stretch> stretches = new ArrayList<>();
-    private final List<Stretch> named = new ArrayList<>();
+    private final List<BackupRun> runs;
+    private final BiPredicate<BackupRun, Position> runContains;
+    private final List<Segment> periodicSegments = new ArrayList<>();
+    private final List<Segment> namedSegments = new ArrayList<>();
     private final Map<Path, String> numberedNames = new HashMap<>();
     private final List<String> damage = new ArrayList<>();
 
-    /** Why moments are missing before the next stretch; null if none are. */
-    private @Nullable String pendingGap;
+    /** Why moments are missing before the next segment; null if none are. */
+    private @Nullable String pendingGapReason;
 
-    Timeline(List<Run> runs, BiPredicate<Run, Position> holds, List<MomentFile> byClock, List<MomentFile> byName)
+    Timeline(
+            List<BackupRun> runs,
+            BiPredicate<BackupRun, Position> runContains,
+            List<MomentFile> periodicFiles,
+            List<MomentFile> namedFiles)
             throws IOException {
         this.runs = runs;
-        this.holds = holds;
-        for (MomentFile file : byClock) {
+        this.runContains = runContains;
+        for (MomentFile file : periodicFiles) {
             try {
                 add(file);
             } catch (NoSuchFileException e) {
-                pendingGap = NO_DATA; // a running backup has just deleted it
+                pendingGapReason = MISSING_WRITES_REASON; // a running backup has just deleted it
             }
         }
-        for (MomentFile file : byName) {
-            List<Run> needed = runsOf(file.first());
-            if (!needed.isEmpty()) {
-                named.add(new Stretch(file, file.first(), file.first(), needed, null));
+        for (MomentFile file : namedFiles) {
+            List<BackupRun> requiredRuns = runsContaining(file.first());
+            if (!requiredRuns.isEmpty()) {
+                namedSegments.add(new Segment(file, file.first(), file.first(), requiredRuns, null));
             }
         }
-        named.sort(Comparator.comparing(one -> one.first().time()));
+        namedSegments.sort(Comparator.comparing(segment -> segment.first().time()));
         Map<String, Integer> occurrences = new HashMap<>();
-        for (Stretch one : named) {
-            int occurrence = occurrences.merge(one.file.name(), 1, Integer::sum);
-            if (occurrence > 1 && one.file.incident() != null) {
-                numberedNames.put(one.file.path(), one.file.name() + "#" + occurrence);
+        for (Segment segment : namedSegments) {
+            int occurrence = occurrences.merge(segment.file.name(), 1, Integer::sum);
+            if (occurrence > 1 && segment.file.incident() != null) {
+                numberedNames.put(segment.file.path(), segment.file.name() + "#" + occurrence);
             }
         }
     }
 
     private void add(MomentFile file) throws IOException {
-        pendingGap = file.gap() == null ? pendingGap : file.gap();
-        List<Run> needed = runsOf(file.first());
-        if (!needed.isEmpty() && needed.equals(runsOf(file.last()))) {
-            begin(file, file.first(), file.last(), needed); // offsets only grow, so these runs hold all between
+        pendingGapReason = file.gapReason() == null ? pendingGapReason : file.gapReason();
+        List<BackupRun> requiredRuns = runsContaining(file.first());
+        if (!requiredRuns.isEmpty() && requiredRuns.equals(runsContaining(file.last()))) {
+            startSegment(
+                    file, file.first(), file.last(), requiredRuns); // offsets only grow, so these runs hold all between
             return;
         }
-        List<Run> before = List.of();
-        MomentFile.Content content = file.all();
+        List<BackupRun> previousRuns = List.of();
+        MomentFile.Content content = file.readAll();
         Optional.ofNullable(content.damage()).ifPresent(damage::add);
         for (RecordedMoment moment : content.moments()) {
-            needed = runsOf(moment);
-            if (needed.isEmpty()) {
-                pendingGap = pendingGap == null ? NO_DATA : pendingGap;
-            } else if (needed.equals(before)) {
-                Stretch last = stretches.remove(stretches.size() - 1);
-                stretches.add(new Stretch(file, last.first, moment, needed, last.gap));
+            requiredRuns = runsContaining(moment);
+            if (requiredRuns.isEmpty()) {
+                pendingGapReason = pendingGapReason == null ? MISSING_WRITES_REASON : pendingGapReason;
+            } else if (requiredRuns.equals(previousRuns)) {
+                Segment last = periodicSegments.remove(periodicSegments.size() - 1);
+                periodicSegments.add(new Segment(file, last.first, moment, requiredRuns, last.gapReason));
             } else {
-                begin(file, moment, moment, needed);
+                startSegment(file, moment, moment, requiredRuns);
             }
-            before = needed;
+            previousRuns = requiredRuns;
         }
     }
 
-    private void begin(MomentFile file, RecordedMoment first, RecordedMoment last, List<Run> needed) {
-        String gap = null;
-        if (!stretches.isEmpty()) {
-            Instant before = stretches.get(stretches.size() - 1).last.time();
-            boolean isFar = first.time().isAfter(before.plus(MomentLimits.GAP_WHEN_READING));
-            gap = pendingGap == null && isFar ? "the backup has no moment of that time" : pendingGap;
+    private void startSegment(
+            MomentFile file, RecordedMoment first, RecordedMoment last, List<BackupRun> requiredRuns) {
+        String gapReason = null;
+        if (!periodicSegments.isEmpty()) {
+            Instant previousTime =
+                    periodicSegments.get(periodicSegments.size() - 1).last.time();
+            boolean exceedsThreshold = first.time().isAfter(previousTime.plus(MomentLimits.READER_GAP_THRESHOLD));
+            gapReason = pendingGapReason == null && exceedsThreshold
+                    ? "the backup has no moment of that time"
+                    : pendingGapReason;
         }
-        stretches.add(new Stretch(file, first, last, needed, gap));
-        pendingGap = null;
+        periodicSegments.add(new Segment(file, first, last, requiredRuns, gapReason));
+        pendingGapReason = null;
     }
 
-    /** For each position the run with the latest snapshot that holds it; none if one position is in no run. */
-    private List<Run> runsOf(RecordedMoment moment) {
-        List<Run> needed = new ArrayList<>();
+    /** For each shard, the run with the latest snapshot that contains its position; empty if any position is in no run. */
+    private List<BackupRun> runsContaining(RecordedMoment moment) {
+        List<BackupRun> requiredRuns = new ArrayList<>();
         for (Position position : moment.positions()) {
-            Run best = null;
-            for (Run run : runs) {
-                if ((best == null || run.start() >= best.start()) && holds.test(run, position)) {
+            BackupRun best = null;
+            for (BackupRun run : runs) {
+                if ((best == null || run.startOffset() >= best.startOffset()) && runContains.test(run, position)) {
                     best = run;
                 }
             }
             if (best == null) {
                 return List.of();
             }
-            needed.add(best);
+            requiredRuns.add(best);
         }
-        return needed;
+        return requiredRuns;
     }
 
-    /** The moments by the clock, in the order in which they were taken. */
-    List<Stretch> stretches() {
-        return stretches;
+    /** In recording order. */
+    List<Segment> periodicSegments() {
+        return periodicSegments;
     }
 
-    /** The sound moments that have names, oldest first. */
-    List<Stretch> named() {
-        return named;
+    /** Oldest first. */
+    List<Segment> namedSegments() {
+        return namedSegments;
     }
 
-    /** The name of a named moment. 9335e109 could store one name for several losses; the later ones get {@code #2} and so on. */
-    String uniqueName(Stretch moment) {
+    /** The name of a named moment. Older releases could store one name for several losses; the later ones get {@code #2} and so on. */
+    String uniqueName(Segment moment) {
         return uniqueName(moment.file);
     }
 
@@ -152,48 +167,51 @@ final class Timeline {
     }
 
     /** The named moments of the same loss as this one, itself included, oldest first. */
-    List<Stretch> candidatesWith(Stretch moment) {
+    List<Segment> candidatesOfSameLoss(Segment moment) {
         RecordedIncident incident = moment.file.incident();
-        return named.stream()
-                .filter(one -> incident != null && incident.isSameLoss(one.file.incident()))
+        return namedSegments.stream()
+                .filter(segment -> incident != null && incident.isSameLoss(segment.file.incident()))
                 .toList();
     }
 
-    /** The moments that a time can choose. The moment before an incident can be chosen only by its name. */
-    Stream<Stretch> reachableByTime() {
-        return Stream.concat(stretches.stream(), exact());
+    /** The moments that can be selected by time. A moment before an incident can be selected only by name. */
+    Stream<Segment> selectableByTime() {
+        return Stream.concat(periodicSegments.stream(), exactSegments());
     }
 
-    Stream<Stretch> exact() {
-        return named.stream().filter(one -> one.file.incident() == null);
+    Stream<Segment> exactSegments() {
+        return namedSegments.stream().filter(segment -> segment.file.incident() == null);
     }
 
-    Optional<Stretch> lastByClock() {
-        return stretches.isEmpty() ? Optional.empty() : Optional.of(stretches.get(stretches.size() - 1));
+    Optional<Segment> lastPeriodic() {
+        return periodicSegments.isEmpty()
+                ? Optional.empty()
+                : Optional.of(periodicSegments.get(periodicSegments.size() - 1));
     }
 
-    /** The stretch that ends with the latest sound moment. The order counts, since the clock may have been set back. */
-    Optional<Stretch> latest() {
-        Optional<Stretch> last = lastByClock();
+    /** The segment that ends with the latest restorable moment. Recording order decides, since the clock may have been set back. */
+    Optional<Segment> latest() {
+        Optional<Segment> last = lastPeriodic();
         return Stream.concat(
-                        exact().filter(one -> last.isEmpty() || isJustAfter(one.last, last.get().last)), last.stream())
-                .max(Comparator.comparing(one -> one.last.time()));
+                        exactSegments().filter(segment -> last.isEmpty() || isJustAfter(segment.last, last.get().last)),
+                        last.stream())
+                .max(Comparator.comparing(segment -> segment.last.time()));
     }
 
     private static boolean isJustAfter(RecordedMoment later, RecordedMoment earlier) {
-        return later.time().isBefore(earlier.time().plus(MomentLimits.GAP_WHEN_READING))
-                && later.histories().equals(earlier.histories())
+        return later.time().isBefore(earlier.time().plus(MomentLimits.READER_GAP_THRESHOLD))
+                && later.replicationIds().equals(earlier.replicationIds())
                 && IntStream.range(0, later.shards().size())
                         .allMatch(i -> later.positions().get(i).offset()
                                 >= earlier.positions().get(i).offset());
     }
 
-    /** How many unpacked bytes a sound moment needs. */
-    long bytesOf(RecordedMoment moment) {
-        List<Run> needed = runsOf(moment);
-        return IntStream.range(0, needed.size())
-                .mapToLong(
-                        i -> needed.get(i).bytesUpTo(moment.positions().get(i).offset()))
+    /** The uncompressed size of the files that a restorable moment needs. */
+    long bytesToRestore(RecordedMoment moment) {
+        List<BackupRun> requiredRuns = runsContaining(moment);
+        return IntStream.range(0, requiredRuns.size())
+                .mapToLong(i ->
+                        requiredRuns.get(i).bytesUpTo(moment.positions().get(i).offset()))
                 .sum();
     }
 

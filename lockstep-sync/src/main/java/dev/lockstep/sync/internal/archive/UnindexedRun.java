@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.Manifest;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -17,52 +17,56 @@ import java.util.Set;
 import java.util.zip.ZipException;
 
 /**
- * A run whose index is missing or damaged. Its manifest, its snapshot and its marks say most of the same. They do not show the
- * failovers of the source, so only a salvage uses them.
+ * A backup run (a shard's snapshot and the AOF files after it) whose index file is missing or damaged. Most of the index can be rebuilt
+ * from the manifest, the snapshot and the checkpoint lines in the AOF files. Those do not show failovers of the source, so only
+ * {@code --salvage} uses the result.
  */
-record UnindexedRun(int shard, Serial serial, Path folder) {
+record UnindexedRun(int shard, FileId id, Path folder) {
 
     /** Reads all its files. Empty if the manifest or the snapshot cannot be used either. */
-    Optional<Run> rebuild(Set<Path> damagedFiles) throws IOException {
-        SnapshotOrigin origin = SnapshotOrigin.of(folder).orElse(null);
+    Optional<BackupRun> rebuild(Set<Path> damagedFiles) throws IOException {
+        SnapshotOrigin origin = SnapshotOrigin.read(folder).orElse(null);
         try {
             return origin == null
                     ? Optional.empty()
-                    : Optional.of(new Run(shard, serial, index(origin), false, damagedFiles));
+                    : Optional.of(new BackupRun(shard, id, rebuildIndex(origin), false, damagedFiles));
         } catch (OperatorNeededException | IllegalArgumentException | EOFException | ZipException e) {
             return Optional.empty(); // the run is reported as damaged already
         }
     }
 
-    private RunIndex index(SnapshotOrigin origin) throws IOException {
-        List<Manifest.Entry> entries = Manifest.read(RunFile.manifest(folder)).entries();
-        EndMark end;
-        try (InputStream snapshot = DataFile.stream(RunFile.open(folder, 0, 0).plain())) {
-            end = new EndMark(
+    private RunIndex rebuildIndex(SnapshotOrigin origin) throws IOException {
+        List<Manifest.Entry> entries =
+                Manifest.read(RunFile.manifestPath(folder)).entries();
+        EndMarker end;
+        try (InputStream snapshot =
+                DataFile.openStream(RunFile.withStandardName(folder, 0, 0).uncompressedPath())) {
+            end = new EndMarker(
                     origin.position().offset(),
                     0,
-                    origin.taken(),
+                    origin.createdAt(),
                     snapshot.transferTo(OutputStream.nullOutputStream()));
         }
         List<RunFile> files = new ArrayList<>();
         for (Manifest.Entry entry : entries) {
             RunFile file = RunFile.named(folder, entry.file(), files.size(), end.offset());
             if (file.number() > 0) {
-                if (!file.hasMarks() || Files.notExists(file.onDisk())) {
+                if (!file.hasMarkers() || Files.notExists(file.actualPath())) {
                     break;
                 }
-                end = IncrementScan.upTo(file, Long.MAX_VALUE, Long.MAX_VALUE).end();
+                end = IncrementScanner.scanTo(file, Long.MAX_VALUE, Long.MAX_VALUE)
+                        .lastMarker();
             }
-            String sum = entry.pairs().get("sha256");
-            if (end == null || sum == null || file.closed(end, sum).damage() != null) {
-                files.add(file); // as an open one, it counts as far as its marks vouch for it
+            String sha256 = entry.attributes().get("sha256");
+            if (end == null || sha256 == null || file.asClosed(end, sha256).checkSize() != null) {
+                files.add(file); // treated as open, so it is valid up to its last marker
                 break;
             }
-            files.add(file.closed(end, sum));
+            files.add(file.asClosed(end, sha256));
         }
         return new RunIndex(
-                folder.resolve(RunIndex.PREFIX + serial),
-                origin.taken().plusSeconds(1),
+                folder.resolve(RunIndex.PREFIX + id),
+                origin.createdAt().plusSeconds(1),
                 List.of(origin.position()),
                 files,
                 Set.of(),

@@ -1,9 +1,10 @@
 /**
- * The folder of a backup: its format, its reader, and what writes it. docs/internals/backup.md describes the format.
+ * The on-disk format of a backup, with its readers and writers. See docs/internals/backup.md.
  *
- * <p>Data and time are kept apart. A {@link dev.lockstep.sync.internal.archive.Run} holds a snapshot and the stream behind it, by
- * offsets. A moment names one position for each shard, whether or not that has arrived. Only the reader joins the two: a moment is
- * sound if runs hold all its positions. So no crash and no failover can leave a moment that points to wrong data.
+ * <p>Data and time are stored separately. A <em>run</em> holds one shard's snapshot and the replication stream after it, addressed by
+ * offset. A <em>moment</em> records each shard's replication position at one time, whether or not that data has arrived. Only the reader
+ * joins the two: a moment is restorable if runs contain all its positions. So no crash or failover can leave a moment that points to wrong
+ * data.
  */
 @NullMarked
 package dev.lockstep.sync.internal.archive;

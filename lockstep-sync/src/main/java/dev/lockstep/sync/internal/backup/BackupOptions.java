@@ -8,20 +8,25 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the user has chosen for a backup. The setters of {@code Backup} explain each option. Only {@link #with} changes one, before the
- * object is shared.
+ * The options of a backup, set through {@code Backup}. Effectively immutable: only {@link #with} modifies an instance, before it is shared.
  */
 public final class BackupOptions implements Cloneable {
 
-    public Duration every = Duration.ofHours(24);
-    public Duration uploadLag = Duration.ofHours(1);
-    public @Nullable Duration keep;
-    public boolean deletes = true;
-    public @Nullable Duration momentEvery;
-    public boolean packs;
+    public Duration snapshotInterval = Duration.ofHours(24);
+    public Duration maxUploadLag = Duration.ofHours(1);
+    /** Null to keep the retention period that the folder has stored. */
+    public @Nullable Duration retention;
+
+    public boolean deletesExpired = true;
+    /** How often to pause writes for a restore point that is consistent across shards; null for never. */
+    public @Nullable Duration exactMomentInterval;
+
+    public boolean compresses;
     public boolean ignoresSourceMemory;
-    public List<String> after = List.of();
-    public PsyncName psync = PsyncName.USUAL;
+    /** The program and arguments to run for each closed file; empty for none. */
+    public List<String> uploadCommand = List.of();
+
+    public PsyncName psyncName = PsyncName.DEFAULT;
     public BackupListener listener = BackupListener.NONE;
 
     /** A changed copy of these options. */

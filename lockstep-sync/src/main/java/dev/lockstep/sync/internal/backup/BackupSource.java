@@ -2,16 +2,16 @@ package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.archive.Archive;
-import dev.lockstep.sync.internal.sink.DeploymentIdentity;
+import dev.lockstep.sync.internal.archive.BackupArchive;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.sync.internal.source.PsyncOffer;
-import dev.lockstep.sync.internal.source.PsyncSources;
+import dev.lockstep.sync.internal.sink.DeploymentIdentity;
+import dev.lockstep.sync.internal.source.PsyncSourceFactory;
+import dev.lockstep.sync.internal.source.PsyncSupport;
 import dev.lockstep.sync.internal.source.SourceChecks;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import java.io.IOException;
@@ -23,20 +23,23 @@ import java.util.Objects;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
-/** The deployment of which a backup is made. Thread-safe. */
+/** The deployment being backed up. Checks it at startup, and creates the backup's components that connect to it. Thread-safe. */
 public final class BackupSource implements AutoCloseable {
 
     private final ServerAccess source;
 
-    /** Its event loops write the spools. They are not those of the source, so that a slow disk does not delay the moments. */
-    private final ServerAccess streams;
+    /**
+     * Has separate event loops, which write the replication streams to disk, so that a slow disk does not delay the sampling of restore
+     * points.
+     */
+    private final ServerAccess replicationAccess;
 
     private final BackupOptions options;
     private final LongSupplier nanoClock;
 
     public BackupSource(ServerAccess source, BackupOptions options, LongSupplier nanoClock) {
         this.source = source;
-        this.streams = source.withOwnLoops("lockstep-source");
+        this.replicationAccess = source.withOwnLoops("lockstep-source");
         this.options = options;
         this.nanoClock = nanoClock;
     }
@@ -47,39 +50,40 @@ public final class BackupSource implements AutoCloseable {
 
     private List<NodeAddress> nodesToReplicate() {
         return shards().stream()
-                .flatMap(shard -> options.psync.nodeToReplicate(shard).stream())
+                .flatMap(shard -> options.psyncName.nodeToReplicate(shard).stream())
                 .toList();
     }
 
-    MomentSource moments(Clock clock) {
+    MomentSource newMomentSource(Clock clock) {
         return new MomentSource(source, clock);
     }
 
-    StalenessReport staleness(Path folder) {
-        return new StalenessReport(source, folder, options.listener, nanoClock);
+    StalenessMonitor newStalenessMonitor(Path folder) {
+        return new StalenessMonitor(source, folder, options.listener, nanoClock);
     }
 
-    PsyncSources streams(Clock clock) {
-        return new PsyncSources(streams, options.psync, clock::millis);
+    PsyncSourceFactory newPsyncSources(Clock clock) {
+        return new PsyncSourceFactory(replicationAccess, options.psyncName, clock::millis);
     }
 
-    TrueNames names() {
-        return new TrueNames(name -> {
+    RenamedCommandResolver newCommandResolver() {
+        return new RenamedCommandResolver(name -> {
             NodeAddress node = nodesToReplicate().stream()
                     .findFirst()
                     .orElseThrow(() -> new RetryLaterException(ShardNodes.whyNoneToReplicate(shards())));
             try (ServerConnection probe = source.probe(node)) {
-                return probe.askOrError("COMMAND", "INFO", name);
+                return probe.callOrError("COMMAND", "INFO", name);
             }
         });
     }
 
-    /** Checks that a backup can read the source without harming it, and takes the folder. */
-    public Archive open(Path folder, Instant now) throws IOException, RetryLaterException, InterruptedException {
-        PsyncOffer offer = PsyncOffer.of(source, shards(), options.psync);
-        if (offer.verdict() == PsyncOffer.Verdict.REFUSED) {
+    /** Checks that a backup can read the source without harming it, and locks the folder. */
+    public BackupArchive openArchive(Path folder, Instant now)
+            throws IOException, RetryLaterException, InterruptedException {
+        PsyncSupport offer = PsyncSupport.probe(source, shards(), options.psyncName);
+        if (offer.verdict() == PsyncSupport.Verdict.REFUSED) {
             throw new SyncException(
-                    "A backup needs PSYNC, and " + offer.why() + ". Grant the user +psync and +replconf."
+                    "A backup needs PSYNC, and " + offer.reason() + ". Grant the user +psync and +replconf."
                             + " If the service forbids them, copy it to a server of your own with sync, and back that up");
         }
         String clusterNodes = "";
@@ -87,26 +91,26 @@ public final class BackupSource implements AutoCloseable {
             try (ServerConnection probe = source.probe(node)) {
                 ServerFacts facts = probe.facts();
                 if (facts.text("role").equals("master")) {
-                    SourceChecks.memory(facts, options.ignoresSourceMemory).ifPresent(this::report);
+                    SourceChecks.checkMemory(facts, options.ignoresSourceMemory).ifPresent(this::warnOrThrow);
                 }
                 if (source.isSharded()) {
                     clusterNodes = Objects.requireNonNullElse(
-                            probe.askOrError("CLUSTER", "NODES").string(), clusterNodes);
+                            probe.callOrError("CLUSTER", "NODES").string(), clusterNodes);
                 }
             }
         }
         DeploymentIdentity identity = DeploymentIdentity.of(source, clusterNodes);
-        Archive.Source described = new Archive.Source(
+        BackupArchive.Source descriptor = new BackupArchive.Source(
                 source.deployment().toString().replaceFirst("://[^/]*@", "://").replaceFirst("\\?[^#]*", ""),
                 identity.toString(),
-                identity::isSameAs,
+                identity::isSameAsStored,
                 shards().stream()
-                        .flatMap(shard -> ShardNodes.histories(shard).stream())
+                        .flatMap(shard -> ShardNodes.replicationIds(shard).stream())
                         .collect(Collectors.toSet()));
-        return Archive.open(folder, described, options.keep, now, options.listener::warning);
+        return BackupArchive.open(folder, descriptor, options.retention, now, options.listener::warning);
     }
 
-    private void report(Preflight.Finding finding) {
+    private void warnOrThrow(Preflight.Finding finding) {
         String text = finding.seen() + ". " + finding.advice();
         if (finding.weight() == Preflight.Weight.FAILS) {
             throw new SyncException(text);
@@ -116,6 +120,6 @@ public final class BackupSource implements AutoCloseable {
 
     @Override
     public void close() {
-        streams.close();
+        replicationAccess.close();
     }
 }

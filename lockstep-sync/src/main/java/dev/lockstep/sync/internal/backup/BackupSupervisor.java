@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.archive.Archive;
+import dev.lockstep.sync.internal.archive.BackupArchive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.ClosedFiles;
+import dev.lockstep.sync.internal.archive.ClosedFileUploader;
 import dev.lockstep.sync.internal.archive.MomentLimits;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.RecordedMoment;
@@ -15,110 +15,128 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 
-/** Runs a {@code Backup}. It takes the moments, supervises the recorders, and tidies the folder, each on its own thread. */
+/**
+ * The main loop of a backup. The calling thread supervises the recorders, which write each shard's snapshot and stream to a <em>run</em> on
+ * disk. A second thread records a <em>moment</em> (restore point) every second. A third compresses, uploads and deletes files.
+ */
 public final class BackupSupervisor {
-    private static final long SECOND = 1_000;
+    private static final long SECOND_MILLIS = 1_000;
 
     /** How long {@code --once} waits while warnings keep coming. */
-    private static final Duration LONGEST_TROUBLE = Duration.ofMinutes(5);
+    private static final Duration STALL_TIMEOUT = Duration.ofMinutes(5);
 
     private final BackupSource source;
-    private final Archive archive;
+    private final BackupArchive archive;
     private final BackupOptions options;
     private final Clock clock;
-    private final Instant began;
+    private final Instant startedAt;
     private final BackupWarnings warnings;
     private final MomentLog momentLog;
-    private final Incidents incidents;
-    private final Recorders recorders;
+    private final IncidentTracker incidents;
+    private final RecorderGroup recorders;
     private final FileRotation rotation;
-    private final Tidying tidying;
-    private final ClosedFiles closedFiles;
-    private final SoundnessReport report;
+    private final FolderMaintenance maintenance;
+    private final ClosedFileUploader uploader;
+    private final BackupHealthReporter healthReporter;
 
     /** When a recorder was last seen to wait for a snapshot, or to need a new one. */
-    private Instant unsettledAt;
+    private Instant snapshotPendingAt;
 
-    public BackupSupervisor(BackupSource source, Archive archive, BackupOptions options, Clock clock)
+    public BackupSupervisor(BackupSource source, BackupArchive archive, BackupOptions options, Clock clock)
             throws IOException {
         this.source = source;
         this.archive = archive;
         this.options = options;
         this.clock = clock;
         this.warnings = new BackupWarnings(options.listener::warning);
-        this.began = clock.instant();
-        this.report = new SoundnessReport(options.listener::event, this::warn, began);
-        this.unsettledAt = began;
+        this.startedAt = clock.instant();
+        this.healthReporter = new BackupHealthReporter(options.listener::event, this::warn, startedAt);
+        this.snapshotPendingAt = startedAt;
 
         this.momentLog = new MomentLog(archive);
-        this.incidents = new Incidents(archive.read());
-        Recorder.Context context = new Recorder.Context(
-                archive, options.every, clock, incidents, source.names(), options.listener::event, this::warn);
-        this.recorders = new Recorders(context, source.streams(clock));
-        this.rotation = new FileRotation(momentLog, recorders, options.uploadLag, began);
-        this.tidying = new Tidying(context, momentLog, options.deletes);
-        this.closedFiles = new ClosedFiles(
-                archive.folder(), options.packs, options.after, options.uploadLag, clock, tidying::delayed);
+        this.incidents = new IncidentTracker(archive.read());
+        ShardRecorder.Context context = new ShardRecorder.Context(
+                archive,
+                options.snapshotInterval,
+                clock,
+                incidents,
+                source.newCommandResolver(),
+                options.listener::event,
+                this::warn);
+        this.recorders = new RecorderGroup(context, source.newPsyncSources(clock));
+        this.rotation = new FileRotation(momentLog, recorders, options.maxUploadLag, startedAt);
+        this.maintenance = new FolderMaintenance(context, momentLog, options.deletesExpired);
+        this.uploader = new ClosedFileUploader(
+                archive.folder(),
+                options.compresses,
+                options.uploadCommand,
+                options.maxUploadLag,
+                clock,
+                maintenance::onSlowUpload);
     }
 
     public void backUp(boolean once) throws IOException, InterruptedException {
         archive.lastRead()
                 .latestTime()
-                .filter(time -> time.isAfter(began.plusSeconds(1)))
+                .filter(time -> time.isAfter(startedAt.plusSeconds(1)))
                 .ifPresent(
                         time -> options.listener.warning(
                                 "The backup has moments up to " + time
                                         + ", which is in the future. Check the clock. The latest moment is the one that was taken last"));
-        Thread moments = new Thread(this::takeMoments, "lockstep-moments");
-        Thread tidy = new Thread(this::keepTidying, "lockstep-tidy");
-        try (StalenessReport staleness = source.staleness(archive.folder())) {
-            moments.start();
-            for (long since = clock.millis(); !(supervise(staleness) && once); since = clock.millis()) {
-                // Tidying must know the runs to spare, and must not upload an index that is being replaced.
-                if (tidy.getState() == Thread.State.NEW && !recorders.areResuming()) {
-                    tidy.start();
+        Thread momentThread = new Thread(this::runMomentLoop, "lockstep-moments");
+        Thread maintenanceThread = new Thread(this::runMaintenanceLoop, "lockstep-tidy");
+        try (StalenessMonitor staleness = source.newStalenessMonitor(archive.folder())) {
+            momentThread.start();
+            for (long startMillis = clock.millis(); !(superviseOnce(staleness) && once); startMillis = clock.millis()) {
+                // Maintenance must know the active runs, and must not upload an index that is being replaced.
+                if (maintenanceThread.getState() == Thread.State.NEW && !recorders.isAnyResuming()) {
+                    maintenanceThread.start();
                 }
-                if (!moments.isAlive() || tidy.getState() == Thread.State.TERMINATED || recorders.hasOneDied()) {
+                if (!momentThread.isAlive()
+                        || maintenanceThread.getState() == Thread.State.TERMINATED
+                        || recorders.hasAnyDied()) {
                     throw new SyncException(
                             "A thread of the backup has failed with the error that is printed above. Start the backup again: it continues");
                 }
-                if (once && warnings.haveLasted(LONGEST_TROUBLE, clock.instant())) {
+                if (once && warnings.havePersistedFor(STALL_TIMEOUT, clock.instant())) {
                     throw new SyncException(
                             "The backup was held up for five minutes, and has no new moment. Its warnings say why");
                 }
-                pause(once ? SECOND / 4 : SECOND, since);
+                sleepAfterIteration(once ? SECOND_MILLIS / 4 : SECOND_MILLIS, startMillis);
             }
         } finally {
             Thread.interrupted(); // clears the flag, or the joins below would not wait
-            for (Thread thread : List.of(moments, tidy)) {
+            for (Thread thread : List.of(momentThread, maintenanceThread)) {
                 thread.interrupt();
                 thread.join();
             }
-            recorders.endAll();
+            recorders.stopAll();
             if (!once) {
-                tryTidying(this::finish);
+                tryMaintenance(this::finish);
             }
         }
         finish();
     }
 
-    /** Puts the last moments on the disk, and hands the last files on. */
+    /** Syncs the last moments to disk, and uploads the last files. */
     private void finish() throws IOException, InterruptedException {
-        momentLog.close();
+        momentLog.closeCurrentFile();
         BackupFolder backup = archive.read();
-        backup.force(); // a recorder that has failed has not closed its increment
-        incidents.nameMomentsBefore(backup, Instant.MAX, options.listener::warning);
-        tidying.spare(recorders.runs(), backup.latestOf(archive.session()).isEmpty());
-        tidying.tidy(closedFiles);
+        backup.force(); // a failed recorder has not closed its AOF file
+        incidents.recordDueIncidents(backup, Instant.MAX, options.listener::warning);
+        maintenance.protectRuns(
+                recorders.activeRuns(),
+                backup.latestTimeOfSession(archive.sessionId()).isEmpty());
+        maintenance.runOnce(uploader);
     }
 
-    /** Each round reads all indexes of the folder. So it pauses ten times as long as the round took, up to ten seconds. */
-    private void pause(long leastMillis, long roundBegan) throws InterruptedException {
-        Thread.sleep(Math.max(leastMillis, Math.min(10 * SECOND, 10 * (clock.millis() - roundBegan))));
+    /** Sleeps ten times as long as the iteration took, up to ten seconds, since each iteration reads all indexes of the folder. */
+    private void sleepAfterIteration(long minMillis, long startMillis) throws InterruptedException {
+        Thread.sleep(Math.max(minMillis, Math.min(10 * SECOND_MILLIS, 10 * (clock.millis() - startMillis))));
     }
 
-    /** One round. Returns whether this process has a sound moment that is later than all snapshots that were due. */
-    private boolean supervise(StalenessReport staleness) throws InterruptedException {
+    /** Returns whether this process has recorded a restorable moment after all snapshots that were due. */
+    private boolean superviseOnce(StalenessMonitor staleness) throws InterruptedException {
         BackupFolder backup;
         try {
             backup = archive.read();
@@ -126,23 +144,24 @@ public final class BackupSupervisor {
             warn(String.valueOf(e.getMessage()));
             return false;
         }
-        recorders.follow(source.shards(), backup);
+        recorders.reconcile(source.shards(), backup);
         Instant now = clock.instant();
-        Instant latest = backup.latestOf(archive.session()).orElse(null);
-        report.update(backup, latest, unsettledAt, now);
-        closeAndNameMoments(backup, now);
+        Instant latest = backup.latestTimeOfSession(archive.sessionId()).orElse(null);
+        healthReporter.update(backup, latest, snapshotPendingAt, now);
+        rotateAndRecordIncidents(backup, now);
         boolean awaitsFirstMoment =
-                latest == null && began.plus(MomentLimits.LONGEST_DELAY).isAfter(now);
-        tidying.spare(recorders.runs(), incidents.hasUnnamed() || awaitsFirstMoment);
-        unsettledAt = recorders.areSettled() && !unsettledAt.isAfter(now) ? unsettledAt : now;
-        return staleness.update(latest, now) && latest != null && latest.isAfter(unsettledAt);
+                latest == null && startedAt.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
+        maintenance.protectRuns(recorders.activeRuns(), incidents.hasUnnamedLoss() || awaitsFirstMoment);
+        snapshotPendingAt =
+                recorders.haveCurrentSnapshots() && !snapshotPendingAt.isAfter(now) ? snapshotPendingAt : now;
+        return staleness.update(latest, now) && latest != null && latest.isAfter(snapshotPendingAt);
     }
 
-    /** Closes the file of moments if that is due, and names the moments before incidents. */
-    private void closeAndNameMoments(BackupFolder backup, Instant now) throws InterruptedException {
+    /** Rotates the files if that is due, and names the moments before key losses. */
+    private void rotateAndRecordIncidents(BackupFolder backup, Instant now) throws InterruptedException {
         try {
-            rotation.closeIfDue(backup, now);
-            incidents.nameMomentsBefore(backup, now, options.listener::warning);
+            rotation.rotateIfDue(backup, now);
+            incidents.recordDueIncidents(backup, now, options.listener::warning);
         } catch (IOException e) {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
@@ -155,25 +174,26 @@ public final class BackupSupervisor {
         warnings.add(text, clock.instant());
     }
 
-    private void takeMoments() {
-        Instant lastExact = began;
-        try (MomentSource moments = source.moments(clock)) {
+    private void runMomentLoop() {
+        Instant lastExact = startedAt;
+        try (MomentSource momentSource = source.newMomentSource(clock)) {
             while (true) {
                 try {
-                    RecordedMoment moment = moments.nextByClock();
-                    tidying.clockIsAhead(moments.clockAhead(moment));
-                    incidents.see(moment);
+                    RecordedMoment moment = momentSource.captureNextPeriodic();
+                    maintenance.setClockSkew(momentSource.clockSkew(moment));
+                    incidents.onMoment(moment);
                     momentLog.add(moment);
-                    if (options.momentEvery != null
-                            && Duration.between(lastExact, moment.time()).abs().compareTo(options.momentEvery) >= 0) {
+                    if (options.exactMomentInterval != null
+                            && Duration.between(lastExact, moment.time()).abs().compareTo(options.exactMomentInterval)
+                                    >= 0) {
                         lastExact = moment.time();
-                        addExact(moments);
+                        recordExactMoment(momentSource);
                     }
                 } catch (RetryLaterException | IOException | RuntimeException e) {
                     if (Thread.interrupted()) {
                         return;
                     }
-                    momentLog.miss(String.valueOf(e.getMessage()));
+                    momentLog.recordGap(String.valueOf(e.getMessage()));
                     warn("The backup has no moment for now, because " + e.getMessage());
                 }
             }
@@ -182,20 +202,26 @@ public final class BackupSupervisor {
         }
     }
 
-    private void addExact(MomentSource moments) throws InterruptedException {
+    private void recordExactMoment(MomentSource momentSource) throws InterruptedException {
         try {
-            RecordedMoment moment = moments.exact();
-            MomentLog.addNamed(archive.folder(), MomentLog.nameOf(MomentLog.AUTO, moment.time()), moment, null);
+            RecordedMoment moment = momentSource.captureExact();
+            MomentLog.addNamed(
+                    archive.folder(),
+                    MomentLog.timestampedName(MomentLog.AUTO_NAME_PREFIX, moment.time()),
+                    moment,
+                    null);
         } catch (RetryLaterException | IOException | OperatorNeededException e) {
             warn("An exact moment is left out, because " + e.getMessage());
         }
     }
 
-    private void keepTidying() {
+    private void runMaintenanceLoop() {
         try {
             while (true) {
-                long since = clock.millis();
-                pause(tryTidying(() -> tidying.tidy(closedFiles)) ? 2 * SECOND : 15 * SECOND, since);
+                long startMillis = clock.millis();
+                sleepAfterIteration(
+                        tryMaintenance(() -> maintenance.runOnce(uploader)) ? 2 * SECOND_MILLIS : 15 * SECOND_MILLIS,
+                        startMillis);
             }
         } catch (InterruptedException e) {
             // the backup ends
@@ -206,7 +232,7 @@ public final class BackupSupervisor {
         void run() throws IOException, InterruptedException;
     }
 
-    private boolean tryTidying(Step step) throws InterruptedException {
+    private boolean tryMaintenance(Step step) throws InterruptedException {
         try {
             step.run();
             return true;

@@ -7,38 +7,38 @@ import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Passes each warning of a backup on once a minute at most, and knows how long warnings have kept coming. Thread-safe. */
+/** Throttles a backup's warnings to one per text and minute, and tracks how long warnings have persisted. Thread-safe. */
 final class BackupWarnings {
 
-    private static final Duration REPEAT = Duration.ofMinutes(1);
-    /** A trouble is over when it has had no warning for so long. */
-    private static final Duration QUIET = REPEAT.multipliedBy(2);
+    private static final Duration REPEAT_INTERVAL = Duration.ofMinutes(1);
+    /** A series of warnings ends after this long without one. */
+    private static final Duration QUIET_PERIOD = REPEAT_INTERVAL.multipliedBy(2);
 
     private final Consumer<String> listener;
-    private final Map<String, Instant> passedOn = new HashMap<>();
-    private @Nullable Instant troubledSince;
-    private Instant lastWarning = Instant.MIN;
+    private final Map<String, Instant> reportedAtByText = new HashMap<>();
+    private @Nullable Instant seriesStartedAt;
+    private Instant lastWarningAt = Instant.MIN;
 
     BackupWarnings(Consumer<String> listener) {
         this.listener = listener;
     }
 
     synchronized void add(String text, Instant now) {
-        troubledSince = isQuiet(now) ? now : troubledSince;
-        lastWarning = now;
-        passedOn.values().removeIf(time -> time.plus(REPEAT).isBefore(now));
-        if (passedOn.putIfAbsent(text, now) == null) {
+        seriesStartedAt = isQuiet(now) ? now : seriesStartedAt;
+        lastWarningAt = now;
+        reportedAtByText.values().removeIf(time -> time.plus(REPEAT_INTERVAL).isBefore(now));
+        if (reportedAtByText.putIfAbsent(text, now) == null) {
             listener.accept(text);
         }
     }
 
-    synchronized boolean haveLasted(Duration time, Instant now) {
-        return troubledSince != null
+    synchronized boolean havePersistedFor(Duration duration, Instant now) {
+        return seriesStartedAt != null
                 && !isQuiet(now)
-                && troubledSince.plus(time).isBefore(now);
+                && seriesStartedAt.plus(duration).isBefore(now);
     }
 
     private boolean isQuiet(Instant now) {
-        return !lastWarning.plus(QUIET).isAfter(now);
+        return !lastWarningAt.plus(QUIET_PERIOD).isAfter(now);
     }
 }

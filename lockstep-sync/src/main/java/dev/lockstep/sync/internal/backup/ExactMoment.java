@@ -12,7 +12,7 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 
-/** Adds an exact moment to a backup that is running, in this process or another. */
+/** Adds an exact moment (a named restore point that is consistent across all shards) to a backup running in this or another process. */
 public final class ExactMoment {
     private static final long POLL_MILLIS = 100;
 
@@ -22,29 +22,29 @@ public final class ExactMoment {
     public static void add(BackupSource source, Path folder, String name, Clock clock)
             throws IOException, RetryLaterException, InterruptedException {
         BackupFolder backup = BackupFolder.open(folder);
-        long seconds = MomentLimits.LONGEST_DELAY.toSeconds();
+        long timeoutSeconds = MomentLimits.MAX_WRITE_DELAY.toSeconds();
         if (backup.latestTime()
-                .filter(time -> Duration.between(time, clock.instant()).abs().toSeconds() < seconds)
+                .filter(time -> Duration.between(time, clock.instant()).abs().toSeconds() < timeoutSeconds)
                 .isEmpty()) {
-            throw new SyncException("The backup in " + folder + " has no moment of the last " + seconds
+            throw new SyncException("The backup in " + folder + " has no moment of the last " + timeoutSeconds
                     + " s; expected a running one. Start lockstep backup, and wait until it is sound");
         }
-        if (backup.hasName(name)) {
+        if (backup.hasMomentNamed(name)) {
             throw new SyncException("The backup has a moment '" + name + "' already. Choose another name");
         }
         Path file;
-        try (MomentSource moments = source.moments(clock)) {
-            file = MomentLog.addNamed(folder, name, moments.exact(), null);
+        try (MomentSource momentSource = source.newMomentSource(clock)) {
+            file = MomentLog.addNamed(folder, name, momentSource.captureExact(), null);
         }
-        Instant until = clock.instant().plusSeconds(seconds);
+        Instant deadline = clock.instant().plusSeconds(timeoutSeconds);
         for (backup = backup.reopen();
-                backup.named().stream().noneMatch(one -> one.name().equals(name));
+                backup.namedMoments().stream().noneMatch(moment -> moment.name().equals(name));
                 backup = backup.reopen()) {
-            if (clock.instant().isAfter(until)) {
+            if (clock.instant().isAfter(deadline)) {
                 Files.delete(file);
-                throw new SyncException(
-                        "The writes up to the moment '" + name + "' have not reached " + folder + " within " + seconds
-                                + " s, so the moment is dropped. Check that the backup runs, with this source");
+                throw new SyncException("The writes up to the moment '" + name + "' have not reached " + folder
+                        + " within " + timeoutSeconds
+                        + " s, so the moment is dropped. Check that the backup runs, with this source");
             }
             Thread.sleep(POLL_MILLIS);
         }

@@ -9,48 +9,52 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * Closes the file of moments, and then the increments that hold them, so that the closed files alone are a backup. It does so at
- * intervals, after each snapshot, and after each moment that a person or an incident has named. Confined to one thread.
+ * Rotates a backup's open files so that they can be uploaded. It first closes the file of moments (restore points), and then the increments
+ * (AOF files) with the writes up to them, so the closed files alone form a valid backup. Rotates periodically, after each snapshot, and
+ * after each moment named by a user or for a key loss. Confined to one thread.
  */
 final class FileRotation {
-    /** A shard that is held up must not keep the writes of the others from the upload. */
-    private static final Duration LONGEST_WAIT = Duration.ofSeconds(10);
+    /** A stalled shard must not delay the upload of the other shards' writes. */
+    private static final Duration MAX_WAIT_FOR_WRITES = Duration.ofSeconds(10);
 
-    private final MomentLog log;
-    private final Recorders recorders;
-    private final Duration every;
+    private final MomentLog momentLog;
+    private final RecorderGroup recorders;
+    private final Duration interval;
     private Instant closedAt;
     private boolean waitsForWrites;
     private List<Path> runsAtClose = List.of();
     private String nameAtClose = "";
 
-    /** @param lag by how much an upload may be behind. A third of that time is left for the upload itself */
-    FileRotation(MomentLog log, Recorders recorders, Duration lag, Instant now) {
-        this.log = log;
+    /** @param maxUploadLag by how much an upload may be behind. A third of that time is left for the upload itself */
+    FileRotation(MomentLog momentLog, RecorderGroup recorders, Duration maxUploadLag, Instant now) {
+        this.momentLog = momentLog;
         this.recorders = recorders;
-        this.every = lag.multipliedBy(2).dividedBy(3);
+        this.interval = maxUploadLag.multipliedBy(2).dividedBy(3);
         this.closedAt = now;
     }
 
-    void closeIfDue(BackupFolder backup, Instant now) throws IOException {
-        Duration passed = Duration.between(closedAt, now).abs();
+    void rotateIfDue(BackupFolder backup, Instant now) throws IOException {
+        Duration elapsed = Duration.between(closedAt, now).abs();
         if (waitsForWrites) {
-            if (backup.latestTime().filter(closedAt::isBefore).isPresent() || passed.compareTo(LONGEST_WAIT) > 0) {
-                recorders.closeIncrements();
+            if (backup.latestTime().filter(closedAt::isBefore).isPresent()
+                    || elapsed.compareTo(MAX_WAIT_FOR_WRITES) > 0) {
+                recorders.requestRotation();
                 waitsForWrites = false;
             }
             return;
         }
-        String lastName = backup.named().stream()
-                .map(BackupFolder.Named::name)
-                .filter(one -> !one.startsWith(MomentLog.AUTO + "-"))
+        String lastName = backup.namedMoments().stream()
+                .map(BackupFolder.NamedMoment::name)
+                .filter(name -> !name.startsWith(MomentLog.AUTO_NAME_PREFIX + "-"))
                 .reduce(nameAtClose, (earlier, later) -> later);
-        if (passed.compareTo(every) > 0 || !runsAtClose.equals(backup.latestRuns()) || !nameAtClose.equals(lastName)) {
+        if (elapsed.compareTo(interval) > 0
+                || !runsAtClose.equals(backup.latestRuns())
+                || !nameAtClose.equals(lastName)) {
             runsAtClose = backup.latestRuns();
             nameAtClose = lastName;
             closedAt = now;
             waitsForWrites = true;
-            log.close();
+            momentLog.closeCurrentFile();
         }
     }
 }

@@ -1,49 +1,53 @@
 package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.archive.MomentLimits;
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import java.util.ArrayDeque;
 import java.util.Deque;
 
-/** Decides when to ask for a moment, so that all answers arrive just before a full second. Confined to one thread. */
+/**
+ * Schedules a backup's per-second query for the primaries' replication positions, so that all replies arrive just before the full second.
+ * Confined to one thread.
+ */
 final class MomentSchedule {
 
-    private static final long SECOND = 1_000;
-    /** It asks nearly as early as {@link MomentLimits} allows, which leaves a busy machine the most time. */
-    private static final long LEAD = MomentLimits.BEFORE_A_SECOND.toMillis() - 10;
+    private static final long SECOND_MILLIS = 1_000;
+    /** Nearly as early as a restore accepts, which leaves a busy machine the most time. */
+    private static final long MIN_LEAD_MILLIS = MomentLimits.MAX_LEAD.toMillis() - 10;
 
-    private static final int RECENT_ANSWERS = 5;
-    private static final int BASELINE_ANSWERS = 60;
+    private static final int RECENT_SAMPLES = 5;
+    private static final int BASELINE_SAMPLES = 60;
 
     /** Newest first. */
-    private final Deque<Long> answerMillis = new ArrayDeque<>();
+    private final Deque<Long> latenciesMillis = new ArrayDeque<>();
 
-    private long leadMillis = LEAD;
+    private long leadMillis = MIN_LEAD_MILLIS;
 
     /**
-     * On a busy machine one primary answers late while another answers at once, and an earlier question would make that one's position
-     * too old. So a delay counts only if it has lasted for a minute, as in a large cluster, or if a round trip explains it: the network
-     * has become slow, or moving slots need a second question.
+     * Adapts the lead time. On a busy machine one primary replies late and another at once, and an earlier query would make the fast one's
+     * position too old. So a delay counts only if it has lasted a minute, as in a large cluster, or if a round trip explains it: the
+     * network has slowed, or migrating slots need a second query.
      *
-     * @param millis until the last primary had answered
-     * @param distance of the farthest primary
+     * @param latencyMillis the time until the last primary replied
+     * @param rtt the round-trip time of the farthest primary
      */
-    void answeredIn(long millis, Distance distance) {
-        answerMillis.addFirst(millis);
-        if (answerMillis.size() > BASELINE_ANSWERS) {
-            answerMillis.removeLast();
+    void recordLatency(long latencyMillis, RoundTripTime rtt) {
+        latenciesMillis.addFirst(latencyMillis);
+        if (latenciesMillis.size() > BASELINE_SAMPLES) {
+            latenciesMillis.removeLast();
         }
-        if (answerMillis.size() >= RECENT_ANSWERS) {
-            long expectedMillis = Math.min(minOfLast(RECENT_ANSWERS), minOfLast(BASELINE_ANSWERS) + distance.millis());
-            leadMillis = Math.max(LEAD, expectedMillis + LEAD / 2);
+        if (latenciesMillis.size() >= RECENT_SAMPLES) {
+            long expectedMillis =
+                    Math.min(minLatencyMillis(RECENT_SAMPLES), minLatencyMillis(BASELINE_SAMPLES) + rtt.millis());
+            leadMillis = Math.max(MIN_LEAD_MILLIS, expectedMillis + MIN_LEAD_MILLIS / 2);
         }
     }
 
-    private long minOfLast(int answers) {
-        return answerMillis.stream().limit(answers).min(Long::compare).orElseThrow();
+    private long minLatencyMillis(int samples) {
+        return latenciesMillis.stream().limit(samples).min(Long::compare).orElseThrow();
     }
 
-    long millisToWait(long now) {
-        return SECOND - (now + leadMillis) % SECOND;
+    long millisToWait(long nowMillis) {
+        return SECOND_MILLIS - (nowMillis + leadMillis) % SECOND_MILLIS;
     }
 }

@@ -1,13 +1,13 @@
 package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.archive.RecordedMoment;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
@@ -23,16 +23,19 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Asks all primaries of a source at once for their positions and slots. Confined to one thread. */
+/**
+ * Captures a backup's moments (restore points) by querying all primaries in parallel for their replication positions and slots. Confined to
+ * one thread.
+ */
 final class MomentSource implements AutoCloseable {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
-    private static final CommandWords INFO = CommandWords.of("INFO");
+    private static final RespCommand INFO = RespCommand.of("INFO");
 
-    private static final CommandWords EXEC = CommandWords.of("EXEC");
-    private static final int ATTEMPTS_IN_A_MOVE = 3;
-    /** By how much a pause is longer than the round trip. */
-    private static final List<Integer> PAUSES_MILLIS = List.of(25, 100, 400);
+    private static final RespCommand EXEC = RespCommand.of("EXEC");
+    private static final int MAX_ATTEMPTS_DURING_MIGRATION = 3;
+    /** How much longer than a round trip writes are paused, in successive attempts. */
+    private static final List<Integer> EXTRA_PAUSE_MILLIS = List.of(25, 100, 400);
     /** A server caches its clock while it works, so a pause may end this much early. */
     private static final int MARGIN_MILLIS = 5;
 
@@ -42,65 +45,65 @@ final class MomentSource implements AutoCloseable {
     private final SourceNodes nodes;
     private final MomentSchedule schedule = new MomentSchedule();
     private @Nullable Instant serverTime;
-    private Duration took = Duration.ZERO;
+    private Duration lastLatency = Duration.ZERO;
 
     MomentSource(ServerAccess source, Clock clock) {
         this.source = source;
         this.sharded = source.isSharded();
-        this.nodes = new SourceNodes(source, ServerAccess.PROBE, TIMEOUT);
+        this.nodes = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT);
         this.clock = clock;
     }
 
     /**
-     * Waits until just before the next full second, and asks then.
+     * Waits until just before the next full second, and captures a moment.
      *
-     * @throws RetryLaterException if a primary does not answer, or keys move to and fro
+     * @throws RetryLaterException if a primary does not reply, or keys migrate in both directions
      */
-    RecordedMoment nextByClock() throws RetryLaterException, InterruptedException {
+    RecordedMoment captureNextPeriodic() throws RetryLaterException, InterruptedException {
         Thread.sleep(schedule.millisToWait(clock.millis()));
-        RecordedMoment moment = ask(0);
-        schedule.answeredIn(took.toMillis(), nodes.distance());
+        RecordedMoment moment = capture(0);
+        schedule.recordLatency(lastLatency.toMillis(), nodes.roundTripTime());
         return moment;
     }
 
     /**
-     * Pauses writes for so long that all primaries answer within the pause. It lets the pause run out, because {@code CLIENT UNPAUSE}
-     * would also end the pause of a switchover or a cut-over. A single primary needs no pause.
+     * Captures a moment that is consistent across shards, by pausing writes until all primaries have replied. The pause is left to expire,
+     * because {@code CLIENT UNPAUSE} would also end the pause of a switchover or a cut-over. A single primary needs no pause.
      */
-    RecordedMoment exact() throws RetryLaterException, InterruptedException {
-        RecordedMoment unpaused = ask(0); // no writes are paused for a moment that cannot be had
+    RecordedMoment captureExact() throws RetryLaterException, InterruptedException {
+        RecordedMoment unpaused = capture(0); // fail before pausing writes if no moment can be captured
         if (primaries().size() == 1) {
             return unpaused;
         }
-        int roundTrip = (int) nodes.distance().millis();
-        for (int beyond : PAUSES_MILLIS) {
-            int millis = roundTrip + beyond;
-            RecordedMoment moment = ask(millis);
-            if (took.toMillis() < millis - MARGIN_MILLIS) {
+        int rttMillis = (int) nodes.roundTripTime().millis();
+        for (int extraMillis : EXTRA_PAUSE_MILLIS) {
+            int pauseMillis = rttMillis + extraMillis;
+            RecordedMoment moment = capture(pauseMillis);
+            if (lastLatency.toMillis() < pauseMillis - MARGIN_MILLIS) {
                 return moment;
             }
         }
         throw new RetryLaterException(
-                "the primaries took " + took.toMillis() + " ms to answer, longer than their pause");
+                "the primaries took " + lastLatency.toMillis() + " ms to answer, longer than their pause");
     }
 
     /** By how much the clock of this machine was ahead of a primary's at the moment that was just taken; zero if no primary reports its time. */
-    Duration clockAhead(RecordedMoment moment) {
+    Duration clockSkew(RecordedMoment moment) {
         return serverTime == null ? Duration.ZERO : Duration.between(serverTime, moment.time());
     }
 
-    private RecordedMoment ask(int pauseMillis) throws RetryLaterException, InterruptedException {
+    private RecordedMoment capture(int pauseMillis) throws RetryLaterException, InterruptedException {
         List<ServerConnection> primaries = primaries();
-        Instant began = clock.instant();
-        for (int attempt = 0; attempt < (pauseMillis > 0 ? 1 : ATTEMPTS_IN_A_MOVE); attempt++) {
-            List<PrimaryAnswer> answers = askAll(primaries, pauseMillis);
-            if (pauseMillis == 0 && !PrimaryAnswer.areAtRest(answers)) { // no key moves within a pause
-                answers = PrimaryAnswer.withoutLoss(answers, askAll(primaries, 0));
+        Instant startedAt = clock.instant();
+        for (int attempt = 0; attempt < (pauseMillis > 0 ? 1 : MAX_ATTEMPTS_DURING_MIGRATION); attempt++) {
+            List<PrimarySample> samples = queryAll(primaries, pauseMillis);
+            if (pauseMillis == 0 && !PrimarySample.areSlotsStable(samples)) { // no key moves within a pause
+                samples = PrimarySample.mergeRounds(samples, queryAll(primaries, 0));
             }
             Instant time = clock.instant();
-            took = Duration.between(began, time);
+            lastLatency = Duration.between(startedAt, time);
             RecordedMoment moment =
-                    answers == null ? null : PrimaryAnswer.moment(time.truncatedTo(ChronoUnit.MILLIS), answers);
+                    samples == null ? null : PrimarySample.toMoment(time.truncatedTo(ChronoUnit.MILLIS), samples);
             if (moment != null) {
                 return moment;
             }
@@ -108,48 +111,49 @@ final class MomentSource implements AutoCloseable {
         throw new RetryLaterException("slots were moving to and fro, or had no owner that answered");
     }
 
-    private List<PrimaryAnswer> askAll(List<ServerConnection> primaries, int pauseMillis)
+    private List<PrimarySample> queryAll(List<ServerConnection> primaries, int pauseMillis)
             throws RetryLaterException, InterruptedException {
-        CommandWords pause = CommandWords.of("CLIENT", "PAUSE", Integer.toString(pauseMillis), "WRITE");
-        List<CompletableFuture<Reply>> paused = new ArrayList<>();
-        List<CompletableFuture<Reply>> asked = new ArrayList<>();
+        RespCommand pause = RespCommand.of("CLIENT", "PAUSE", Integer.toString(pauseMillis), "WRITE");
+        List<CompletableFuture<Reply>> pauseReplies = new ArrayList<>();
+        List<CompletableFuture<Reply>> queryReplies = new ArrayList<>();
         for (ServerConnection node : primaries) {
             if (pauseMillis > 0) {
-                paused.add(node.send(pause));
+                pauseReplies.add(node.send(pause));
             }
-            asked.add(sendQuestion(node));
+            queryReplies.add(sendQuery(node));
         }
         List<Reply> replies = new ArrayList<>();
         try {
             for (int i = 0; i < primaries.size(); i++) {
                 if (pauseMillis > 0) {
-                    primaries.get(i).await(paused.get(i), pause);
+                    primaries.get(i).await(pauseReplies.get(i), pause);
                 }
-                replies.add(primaries.get(i).await(asked.get(i), sharded ? EXEC : INFO));
+                replies.add(primaries.get(i).await(queryReplies.get(i), sharded ? EXEC : INFO));
             }
         } catch (RetryLaterException e) {
             close();
             throw e;
         }
-        List<PrimaryAnswer> answers = new ArrayList<>();
+        List<PrimarySample> samples = new ArrayList<>();
         for (Reply reply : replies) {
-            answers.add(answer(sharded ? reply.elements() : List.of(reply)));
+            samples.add(parseSample(sharded ? reply.elements() : List.of(reply)));
         }
-        return answers;
+        return samples;
     }
 
-    private CompletableFuture<Reply> sendQuestion(ServerConnection node) {
+    private CompletableFuture<Reply> sendQuery(ServerConnection node) {
         if (!sharded) {
             return node.send(INFO);
         }
-        node.send(CommandWords.of("MULTI"));
+        node.send(RespCommand.of("MULTI"));
         node.send(INFO);
-        node.send(CommandWords.of("CLUSTER", "NODES"));
-        node.send(CommandWords.of("INFO", "commandstats"));
+        node.send(RespCommand.of("CLUSTER", "NODES"));
+        node.send(RespCommand.of("INFO", "commandstats"));
         return node.send(EXEC);
     }
 
-    private PrimaryAnswer answer(List<Reply> replies) throws RetryLaterException {
+    /** @param replies the replies to INFO and, in a cluster, to CLUSTER NODES and INFO commandstats */
+    private PrimarySample parseSample(List<Reply> replies) throws RetryLaterException {
         Position position = replies.get(0).primaryPosition();
         InfoText info = replies.get(0).info();
         if (position == null) {
@@ -162,9 +166,9 @@ final class MomentSource implements AutoCloseable {
         serverTime = micros < 0 ? serverTime : Instant.ofEpochMilli(micros / 1_000);
         Map<String, Long> calls =
                 CommandStats.calls(sharded ? String.valueOf(replies.get(2).string()) : "");
-        return new PrimaryAnswer(
+        return new PrimarySample(
                 position,
-                Keyspace.keysIn(Keyspace.of(info)),
+                Keyspace.totalKeys(Keyspace.of(info)),
                 sharded ? String.valueOf(replies.get(1).string()) : "",
                 calls.getOrDefault("restore-asking", 0L),
                 calls.getOrDefault("migrate", 0L));
@@ -174,7 +178,7 @@ final class MomentSource implements AutoCloseable {
         List<Node> primaries = new ArrayList<>();
         for (Shard shard : source.shards()) {
             Node primary = shard.primary();
-            if (!Recorders.mayHaveKeys(shard)) {
+            if (!RecorderGroup.mayHaveKeys(shard)) {
                 continue;
             }
             if (primary == null || !primary.reachable()) {
@@ -182,7 +186,7 @@ final class MomentSource implements AutoCloseable {
             }
             primaries.add(primary);
         }
-        return nodes.of(primaries);
+        return nodes.connectionTo(primaries);
     }
 
     /** The next moment opens the connections again. */

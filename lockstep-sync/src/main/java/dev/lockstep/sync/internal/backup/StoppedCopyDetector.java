@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.backup;
 
-import dev.lockstep.sync.internal.sink.CopyLiveness;
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.sink.CopyLiveness;
+import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.topology.Shard;
 import java.time.Duration;
 import java.time.Instant;
@@ -15,7 +15,10 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Detects that a backup's source is the target of a copy whose process has stopped. Confined to one thread. */
+/**
+ * Detects that a backup's source is the target of a {@code sync} whose process has stopped. Each such process registers as a writer in its
+ * target, and renews a lease there while it runs. Confined to one thread.
+ */
 final class StoppedCopyDetector implements AutoCloseable {
 
     /** How long a lease may be missing, so that a supervisor can restart the process. */
@@ -35,13 +38,13 @@ final class StoppedCopyDetector implements AutoCloseable {
     /** The time that one writer has been without its lease, over all its restarts since it was last stable. */
     private static final class Downtime {
         Duration total = Duration.ZERO;
-        Duration upFor = Duration.ZERO;
+        Duration uptime = Duration.ZERO;
         boolean isDown = true;
         boolean isRepeated;
 
         void update(boolean down, Duration elapsed) {
             total = isDown && down ? total.plus(elapsed) : total;
-            upFor = isDown || down ? Duration.ZERO : upFor.plus(elapsed);
+            uptime = isDown || down ? Duration.ZERO : uptime.plus(elapsed);
             isRepeated |= down && !isDown;
             isDown = down;
         }
@@ -54,16 +57,16 @@ final class StoppedCopyDetector implements AutoCloseable {
     private final ServerAccess source;
     private final SourceNodes nodes;
     private final Consumer<String> events;
-    private final Map<String, Downtime> byDescription = new LinkedHashMap<>();
+    private final Map<String, Downtime> downtimeByDescription = new LinkedHashMap<>();
     private Instant polledAt = Instant.EPOCH;
     private Duration interval = Duration.ZERO;
-    private boolean answered;
+    private boolean lastPollSucceeded;
     private boolean refused;
     private boolean wasCopy;
 
     StoppedCopyDetector(ServerAccess source, Consumer<String> events) {
         this.source = source;
-        this.nodes = new SourceNodes(source, ServerAccess.PROBE, TIMEOUT);
+        this.nodes = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT);
         this.events = events;
     }
 
@@ -75,7 +78,7 @@ final class StoppedCopyDetector implements AutoCloseable {
             polledAt = now;
             readWriters().ifPresent(writers -> update(writers, elapsed));
         }
-        return byDescription.entrySet().stream()
+        return downtimeByDescription.entrySet().stream()
                 .filter(entry -> entry.getValue().isStale())
                 .map(Map.Entry::getKey)
                 .findFirst()
@@ -83,18 +86,18 @@ final class StoppedCopyDetector implements AutoCloseable {
     }
 
     private void update(List<CopyLiveness.Writer> writers, Duration elapsed) {
-        byDescription
+        downtimeByDescription
                 .keySet()
                 .retainAll(writers.stream().map(StoppedCopyDetector::describe).toList());
         for (CopyLiveness.Writer writer : writers) {
-            Downtime downtime = byDescription.get(describe(writer));
+            Downtime downtime = downtimeByDescription.get(describe(writer));
             if (downtime != null) {
                 downtime.update(!writer.hasLease(), elapsed);
             } else if (!writer.hasLease()) {
-                byDescription.put(describe(writer), new Downtime());
+                downtimeByDescription.put(describe(writer), new Downtime());
             }
         }
-        byDescription.values().removeIf(downtime -> downtime.upFor.compareTo(STABLE_AFTER) >= 0);
+        downtimeByDescription.values().removeIf(downtime -> downtime.uptime.compareTo(STABLE_AFTER) >= 0);
     }
 
     /** Empty if the source refuses to tell, so that the last verdict stands. */
@@ -103,15 +106,15 @@ final class StoppedCopyDetector implements AutoCloseable {
         try {
             List<CopyLiveness.Writer> writers = shards.isEmpty()
                     ? List.of()
-                    : CopyLiveness.read(nodes.of(shards.get(0).name()));
-            answered = !shards.isEmpty();
+                    : CopyLiveness.read(nodes.connectionTo(shards.get(0).name()));
+            lastPollSucceeded = !shards.isEmpty();
             interval = writers.isEmpty() ? IDLE_INTERVAL : Duration.ZERO;
             refused = false;
             wasCopy = !writers.isEmpty();
             return Optional.of(writers);
         } catch (RetryLaterException e) { // a copy cannot renew its lease either, so its grace begins again
             nodes.close();
-            answered = false;
+            lastPollSucceeded = false;
             interval = Duration.ZERO;
             return Optional.of(List.of());
         } catch (OperatorNeededException e) {
@@ -119,7 +122,7 @@ final class StoppedCopyDetector implements AutoCloseable {
                 events.accept("The backup cannot check whether its source is a copy whose sync has stopped: "
                         + e.getMessage());
             }
-            answered = true;
+            lastPollSucceeded = true;
             refused = true;
             interval = wasCopy ? IDLE_INTERVAL : REFUSED_INTERVAL;
             return Optional.empty();
@@ -128,20 +131,22 @@ final class StoppedCopyDetector implements AutoCloseable {
 
     private static String describe(CopyLiveness.Writer writer) {
         String command = "sync"
-                + (writer.own().isNamed() ? " --copy-name " + writer.own().name() : "")
+                + (writer.metadataKeys().isNamed()
+                        ? " --copy-name " + writer.metadataKeys().name()
+                        : "")
                 + (writer.member().isOnly() ? "" : " --member " + writer.member());
         return "the source of the backup is a copy, and its " + command + " has stopped. Start it again."
                 + " If the copy has ended for good, delete the keys that begin with "
-                + writer.own().prefix() + " there";
+                + writer.metadataKeys().prefix() + " there";
     }
 
     /** Whether a lease was missing at the last poll, however briefly. */
     boolean isLeaseMissing() {
-        return byDescription.values().stream().anyMatch(downtime -> downtime.isDown);
+        return downtimeByDescription.values().stream().anyMatch(downtime -> downtime.isDown);
     }
 
-    boolean hasAnswered() {
-        return answered;
+    boolean hasResponded() {
+        return lastPollSucceeded;
     }
 
     @Override

@@ -1,6 +1,4 @@
-/**
- * Records a source into a folder: it receives the shards, takes the moments, and deletes what is old.
- */
+/** Runs a continuous backup: replicates each source shard into a folder, records a restore point every second, and deletes expired data. */
 @NullMarked
 package dev.lockstep.sync.internal.backup;
 

@@ -1,50 +1,54 @@
 package dev.lockstep.sync.internal.command;
 
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** What the user allows a stream's commands to lose. Warns of each loss when it first happens. Confined to one thread. */
+/**
+ * The kinds of data, such as hash field expiry times, that the user allows a copy to drop ({@code --lose}) when the target does not support
+ * them. Warns when each is first dropped. Confined to one thread.
+ */
 public final class AllowedLosses {
 
     private final Set<Loss> allowed;
-    private final Consumer<String> leftOut;
+    private final Consumer<String> warnings;
     private final Set<Loss> unwarned = EnumSet.noneOf(Loss.class);
 
-    /** @param leftOut receives the warnings; those about payloads each time */
-    public AllowedLosses(Set<Loss> allowed, Consumer<String> leftOut) {
+    /** @param warnings receives each warning once, but those about RESTORE payloads every time */
+    public AllowedLosses(Set<Loss> allowed, Consumer<String> warnings) {
         this.allowed = Set.copyOf(allowed);
-        this.leftOut = leftOut;
+        this.warnings = warnings;
         unwarned.addAll(allowed);
     }
 
-    /** Whether the loss is allowed. If so, it counts as having happened. */
-    boolean accept(Loss loss) {
+    /** Returns whether the loss is allowed, and if so warns the first time. */
+    boolean tryAccept(Loss loss) {
         if (unwarned.remove(loss)) {
-            leftOut.accept(loss.warning());
+            warnings.accept(loss.warning());
         }
         return allowed.contains(loss);
     }
 
-    /** Warns of something that is left out without asking, since it is no data. */
-    void warn(String what) {
-        leftOut.accept(what);
+    /** Warns of something that is dropped without needing permission, since it is not data. */
+    void warn(String message) {
+        warnings.accept(message);
     }
 
     /** Why the copy stops at a command whose loss is not allowed. */
-    static String refusal(ReplicatedCommand command, DatabaseKey key, Loss loss) {
+    static String refusalMessage(ReplicatedCommand command, DatabaseKey key, Loss loss) {
         String type = switch (loss) {
             case FIELD_EXPIRY -> "a hash";
             case MEMBER_EXPIRY -> "a set";
             case RELEASED_ENTRIES, DUPLICATE_IDS -> "a stream";
         };
-        return command.words() + " writes the " + key + ", " + type + ", and the target cannot hold " + loss.what()
-                + ". Start again with --lose " + loss.word() + ", or with --exclude and a pattern for the key";
+        return command.commandName() + " writes the " + key + ", " + type + ", and the target cannot hold "
+                + loss.description() + ". Start again with --lose " + loss.optionValue()
+                + ", or with --exclude and a pattern for the key";
     }
 
     /**
@@ -52,7 +56,7 @@ public final class AllowedLosses {
      *
      * @throws OperatorNeededException if it is damaged, or would lose what is not allowed
      */
-    byte[] payload(byte[] payload, RdbFormat target) {
-        return DumpPayload.forTarget(payload, target, allowed, leftOut);
+    byte[] convertPayload(byte[] payload, RdbFormat target) {
+        return DumpPayload.forTarget(payload, target, allowed, warnings);
     }
 }

@@ -5,16 +5,16 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Builds a command word by word. */
+/** Builds a {@link RespCommand} argument by argument. */
 final class CommandBuilder {
-    private final List<byte[]> words = new ArrayList<>();
+    private final List<byte[]> args = new ArrayList<>();
 
     CommandBuilder(String name) {
         add(name);
     }
 
-    CommandBuilder add(String word) {
-        words.add(ascii(word));
+    CommandBuilder add(String arg) {
+        args.add(ascii(arg));
         return this;
     }
 
@@ -22,24 +22,24 @@ final class CommandBuilder {
         return add(Long.toString(number));
     }
 
-    CommandBuilder add(CommandWords from, int place) {
-        words.add(from.bytes(place));
+    CommandBuilder add(RespCommand source, int index) {
+        args.add(source.bytes(index));
         return this;
     }
 
-    CommandBuilder rest(CommandWords from, int place) {
-        return part(from, place, from.count());
+    CommandBuilder addRemaining(RespCommand source, int index) {
+        return addRange(source, index, source.argCount());
     }
 
-    /** Adds the words from one place up to, and without, another. */
-    CommandBuilder part(CommandWords from, int place, int end) {
-        for (int i = place; i < end; i++) {
-            add(from, i);
+    /** Copies the arguments from {@code index} (inclusive) to {@code end} (exclusive). */
+    CommandBuilder addRange(RespCommand source, int index, int end) {
+        for (int i = index; i < end; i++) {
+            add(source, i);
         }
         return this;
     }
 
-    CommandWords words() {
-        return CommandWords.of(words.toArray(byte[][]::new));
+    RespCommand build() {
+        return RespCommand.of(args.toArray(byte[][]::new));
     }
 }

@@ -5,45 +5,51 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import java.util.OptionalLong;
 import java.util.function.LongUnaryOperator;
 
-/** The expiry time that a command in its {@link PlainForm} sets, in milliseconds since 1970. */
+/**
+ * Reads and rewrites the expiry time in a command. The command must be in {@link CanonicalForm}, where expiry times are absolute epoch
+ * milliseconds.
+ */
 public final class CommandExpiry {
 
     private CommandExpiry() {}
 
     /** Empty if the command sets no time. Ignores the times of hash fields in the payload of a RESTORE. */
-    public static OptionalLong of(ReplicatedCommand command, CommandWords plain) {
-        int place = place(command, plain);
-        return place < 0 ? OptionalLong.empty() : OptionalLong.of(plain.number(place));
+    public static OptionalLong expireAtMillis(ReplicatedCommand command, RespCommand args) {
+        int index = expiryIndex(command, args);
+        return index < 0 ? OptionalLong.empty() : OptionalLong.of(args.number(index));
     }
 
     /** The same command with a later time; the same object if it sets none, or the sum would overflow. */
-    static CommandWords later(ReplicatedCommand command, CommandWords plain, long millis) {
-        int place = place(command, plain);
-        if (place < 0) {
-            return plain;
+    static RespCommand postpone(ReplicatedCommand command, RespCommand args, long millis) {
+        int index = expiryIndex(command, args);
+        if (index < 0) {
+            return args;
         }
-        long at = plain.number(place);
-        return at > Long.MAX_VALUE - millis ? plain : plain.with(place, ascii(Long.toString(at + millis)));
+        long expireAtMillis = args.number(index);
+        return expireAtMillis > Long.MAX_VALUE - millis
+                ? args
+                : args.withArg(index, ascii(Long.toString(expireAtMillis + millis)));
     }
 
     /** The same command with another time; the same object if it sets none. */
-    public static CommandWords changed(ReplicatedCommand command, CommandWords plain, LongUnaryOperator times) {
-        int place = place(command, plain);
-        return place < 0 ? plain : plain.with(place, ascii(Long.toString(times.applyAsLong(plain.number(place)))));
+    public static RespCommand mapExpiry(ReplicatedCommand command, RespCommand args, LongUnaryOperator mapper) {
+        int index = expiryIndex(command, args);
+        return index < 0 ? args : args.withArg(index, ascii(Long.toString(mapper.applyAsLong(args.number(index)))));
     }
 
-    private static int place(ReplicatedCommand command, CommandWords plain) {
+    /** The argument index of the expiry time; -1 if there is none. */
+    private static int expiryIndex(ReplicatedCommand command, RespCommand args) {
         return switch (command) {
             case PEXPIREAT, HPEXPIREAT -> 2;
-            case RESTORE -> plain.number(2) == 0 ? -1 : 2;
-            case SET -> behindPxat(plain, 3);
-            case HSETEX -> behindPxat(plain, 2);
-            case MSETEX -> behindPxat(plain, Math.toIntExact(2 + 2 * plain.number(1)));
+            case RESTORE -> args.number(2) == 0 ? -1 : 2;
+            case SET -> indexAfterPxat(args, 3);
+            case HSETEX -> indexAfterPxat(args, 2);
+            case MSETEX -> indexAfterPxat(args, Math.toIntExact(2 + 2 * args.number(1)));
             default -> -1;
         };
     }
 
-    private static int behindPxat(CommandWords plain, int place) {
-        return place < plain.count() && plain.is(place, "PXAT") ? place + 1 : -1;
+    private static int indexAfterPxat(RespCommand args, int index) {
+        return index < args.argCount() && args.argEquals(index, "PXAT") ? index + 1 : -1;
     }
 }

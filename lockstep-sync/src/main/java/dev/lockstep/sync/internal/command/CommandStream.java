@@ -9,375 +9,389 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Cuts a replication stream into units, starting at a boundary between two of them. Confined to one thread. */
+/**
+ * An incremental RESP parser that splits a replication stream or AOF file into units: single commands or whole transactions. Confined to
+ * one thread.
+ */
 public final class CommandStream {
-    /* The parser keeps its state, so a unit that arrives in many pieces is not parsed from its beginning each time. The buffer
-     * holds one whole unit, and whatever was read with it. So a value of 512 MB is on the heap, and twice while the unit is copied
-     * out. The buffer grows as bytes arrive, never because a length was announced.
+    /* The parser keeps its state, so a unit that arrives in many pieces is not parsed from the start each time. The buffer holds one whole
+     * unit, plus whatever was read with it. So a value of 512 MB is on the heap, and twice while the unit is copied out. The buffer grows
+     * as bytes arrive, never because of an announced length.
      *
-     * PING, SELECT, REPLCONF GETACK and line feeds count as part of the next unit. If nothing has arrived after them, they form an
-     * empty unit, so that the offset of an idle stream advances too. */
+     * Control commands (PING, SELECT, REPLCONF GETACK) and line feeds count as part of the next unit. If nothing follows them yet, they
+     * form an empty unit, so that the offset of an idle stream advances too. */
 
     /** The default of proto-max-bulk-len. */
-    public static final long MAX_BULK = 512L << 20;
+    public static final long MAX_BULK_BYTES = 512L << 20;
 
-    private static final int FIRST_ROOM = 64 << 10;
-    private static final int MAX_UNIT = Integer.MAX_VALUE - 64;
-    private static final int LONGEST_ANNOTATION = 1024;
+    private static final int INITIAL_BUFFER_BYTES = 64 << 10;
+    private static final int MAX_UNIT_BYTES = Integer.MAX_VALUE - 64;
+    private static final int MAX_ANNOTATION_BYTES = 1024;
     private static final int NO_BULK = -1;
 
     /** Says whether the buffer may grow. */
-    public interface Growth {
+    public interface GrowthLimit {
         /** @param bytes by how much the buffer would then exceed its first size */
         boolean allows(int bytes, long waitNanos) throws InterruptedException;
     }
 
     private final StreamBytes source;
-    private final long maxBulk;
-    private boolean annotated;
-    private Growth growth = (bytes, waitNanos) -> true;
+    private final long maxBulkBytes;
+    private boolean allowsAnnotations;
+    private GrowthLimit growthLimit = (bytes, waitNanos) -> true;
 
-    private byte[] buffer = new byte[FIRST_ROOM];
+    private byte[] buffer = new byte[INITIAL_BUFFER_BYTES];
     /** The offset of the buffer's first byte. */
-    private long bufferAt;
+    private long bufferOffset;
 
-    private int filled;
-    private int at;
+    private int writeIndex;
+    private int readIndex;
     private int database;
 
     // The current unit, and its positions in the buffer.
-    private int begin;
-    private int wordsMissing;
-    private int bulk = NO_BULK;
-    private int[] bounds = new int[16];
+    private int unitStart;
+    private int argsRemaining;
+    private int bulkLength = NO_BULK;
+    /** Start and length of each argument of the current command, in pairs. */
+    private int[] argBounds = new int[16];
+
     private int boundCount;
-    private boolean transaction;
+    private boolean inTransaction;
     /** Where its commands begin, after any PING, SELECT and the like. */
-    private int commandsBegin;
+    private int commandsStart;
 
     private final List<int[]> commands = new ArrayList<>();
     private int[] databases = new int[4];
 
-    /** What the last command was. The next one often has the same name. */
-    private @Nullable ReplicatedCommand last;
+    /** Saves a lookup, since consecutive commands often have the same name. */
+    private @Nullable ReplicatedCommand lastType;
 
     /**
-     * @param start between two units of the stream, as {@link Unit#to} and {@link Unit#databaseAfter} are
-     * @param maxBulk how long a word may be, in bytes: the source's {@code proto-max-bulk-len} or more
+     * @param startOffset must be a boundary between two units
+     * @param database the database selected at that offset
+     * @param maxBulkBytes the maximum argument length: at least the source's {@code proto-max-bulk-len}
      */
-    public CommandStream(StreamBytes source, long start, int database, long maxBulk) {
+    public CommandStream(StreamBytes source, long startOffset, int database, long maxBulkBytes) {
         this.source = source;
-        this.bufferAt = start;
+        this.bufferOffset = startOffset;
         this.database = database;
-        this.maxBulk = Math.min(maxBulk, MAX_UNIT);
+        this.maxBulkBytes = Math.min(maxBulkBytes, MAX_UNIT_BYTES);
     }
 
     /** The commands of an append-only file, which may have annotations between them. Its offsets are positions in the file. Its server may have had any proto-max-bulk-len. */
-    public static CommandStream ofFile(StreamBytes file, long start) {
-        CommandStream stream = new CommandStream(file, start, 0, MAX_UNIT);
-        stream.annotated = true;
+    public static CommandStream ofFile(StreamBytes file, long startOffset) {
+        CommandStream stream = new CommandStream(file, startOffset, 0, MAX_UNIT_BYTES);
+        stream.allowsAnnotations = true;
         return stream;
     }
 
     /** From now on {@link #next} also returns null while the buffer may not grow. */
-    public void limit(Growth limit) {
-        growth = limit;
+    public void setGrowthLimit(GrowthLimit limit) {
+        growthLimit = limit;
     }
 
     /** By how many bytes the buffer exceeds its first size. */
-    public int grownBy() {
-        return buffer.length - FIRST_ROOM;
+    public int extraBufferBytes() {
+        return buffer.length - INITIAL_BUFFER_BYTES;
     }
 
     /** Whether bytes have arrived that are not yet a whole unit. */
-    public boolean isWithinUnit() {
-        return begin < filled;
+    public boolean hasPartialUnit() {
+        return unitStart < writeIndex;
     }
 
     /**
-     * The next unit; waits for it if it has not arrived as a whole.
+     * Returns the next unit, waiting until it has arrived completely.
      *
-     * @param waitNanos how long to wait for each piece of it; with a unit that arrives in pieces it may take longer
-     * @return null if nothing has arrived for that time
-     * @throws OperatorNeededException if this is no replication stream; it cannot be read on
-     * @throws IOException as the source of the bytes throws it
+     * @param waitNanos the timeout of each read; a unit that arrives in pieces may take longer
+     * @return null if nothing arrived within that time
+     * @throws OperatorNeededException if the stream is malformed, after which it cannot be read further
+     * @throws IOException if the byte source fails
      */
-    public @Nullable Unit next(long waitNanos) throws IOException, InterruptedException {
+    public @Nullable ReplicationUnit next(long waitNanos) throws IOException, InterruptedException {
         while (true) {
-            while (at < filled) {
-                int before = at;
+            while (readIndex < writeIndex) {
+                int before = readIndex;
                 if (advance()) {
-                    return take();
+                    return takeUnit();
                 }
-                if (at == before) {
+                if (readIndex == before) {
                     break;
                 }
             }
-            if (filled == buffer.length && begin == 0 && !growth.allows(doubled() - FIRST_ROOM, waitNanos)) {
+            if (writeIndex == buffer.length
+                    && unitStart == 0
+                    && !growthLimit.allows(doubledCapacity() - INITIAL_BUFFER_BYTES, waitNanos)) {
                 return null;
             }
-            makeRoom();
-            ByteBuffer room = ByteBuffer.wrap(buffer, filled, buffer.length - filled);
-            boolean controlsOnly = commandsBegin == filled && begin < filled;
-            int read = source.read(bufferAt + filled, room, controlsOnly ? 0 : waitNanos);
-            filled += read;
+            ensureWritable();
+            ByteBuffer free = ByteBuffer.wrap(buffer, writeIndex, buffer.length - writeIndex);
+            boolean controlsOnly = commandsStart == writeIndex && unitStart < writeIndex;
+            int read = source.read(bufferOffset + writeIndex, free, controlsOnly ? 0 : waitNanos);
+            writeIndex += read;
             if (read == 0) {
-                return controlsOnly ? takeControls() : null;
+                return controlsOnly ? takeControlUnit() : null;
             }
         }
     }
 
     /** Parses one step if its bytes have arrived; true if that completes a unit. */
     private boolean advance() {
-        if (bulk != NO_BULK) {
-            return word();
+        if (bulkLength != NO_BULK) {
+            return parseBulk();
         }
-        byte first = buffer[at];
-        if (wordsMissing > 0) {
+        byte first = buffer[readIndex];
+        if (argsRemaining > 0) {
             if (first != '$') {
-                throw malformed(at, seen(first), "'$' and the length of a word");
+                throw malformed(readIndex, describeByte(first), "'$' and the length of a word");
             }
-            long length = header();
+            long length = parseHeader();
             if (length >= 0) {
-                if (length > maxBulk) {
+                if (length > maxBulkBytes) {
                     throw malformed(
-                            at,
+                            readIndex,
                             "a word of " + length + " bytes",
-                            "at most " + maxBulk + ", as proto-max-bulk-len says");
+                            "at most " + maxBulkBytes + ", as proto-max-bulk-len says");
                 }
-                bulk = (int) length;
+                bulkLength = (int) length;
             }
             return false;
         }
         if (first == '*') {
-            int place = at;
-            long words = header();
-            if (words == 0 || words > Integer.MAX_VALUE / 8) {
-                throw malformed(place, "a command of " + words + " words", "at least one");
+            int index = readIndex;
+            long argCount = parseHeader();
+            if (argCount == 0 || argCount > Integer.MAX_VALUE / 8) {
+                throw malformed(index, "a command of " + argCount + " words", "at least one");
             }
-            if (words > 0) {
-                wordsMissing = (int) words;
+            if (argCount > 0) {
+                argsRemaining = (int) argCount;
                 boundCount = 0;
             }
             return false;
         }
-        if (first == '\n' && !transaction) {
-            at++;
-            commandsBegin = at;
+        if (first == '\n' && !inTransaction) {
+            readIndex++;
+            commandsStart = readIndex;
             return false;
         }
-        if (first == '#' && annotated) {
+        if (first == '#' && allowsAnnotations) {
             skipAnnotation();
             return false;
         }
-        if (first == '-' && !annotated) {
+        if (first == '-' && !allowsAnnotations) {
             throw new StreamStopsException(
-                    "Offset " + (bufferAt + at) + " of the replication stream has an error reply; expected a"
+                    "Offset " + (bufferOffset + readIndex) + " of the replication stream has an error reply; expected a"
                             + " command. Some services send one to a replica that they do not know. If a new full copy ends"
                             + " here too, delete the target's keys lockstep:ck:*, and use --way key-by-key",
-                    bufferAt + at,
+                    bufferOffset + readIndex,
                     "an error reply; expected a command");
         }
-        throw malformed(at, seen(first), "'*' and the number of words of a command");
+        throw malformed(readIndex, describeByte(first), "'*' and the number of words of a command");
     }
 
     /** Skips a line such as {@code #TS:1700000000}, once all of it has arrived. */
     private void skipAnnotation() {
-        for (int end = at; end < filled; end++) {
-            if (end - at > LONGEST_ANNOTATION) {
-                throw malformed(at, "an annotation of more than " + LONGEST_ANNOTATION + " bytes", "a command");
+        for (int end = readIndex; end < writeIndex; end++) {
+            if (end - readIndex > MAX_ANNOTATION_BYTES) {
+                throw malformed(
+                        readIndex, "an annotation of more than " + MAX_ANNOTATION_BYTES + " bytes", "a command");
             }
             if (buffer[end] == '\n') {
-                at = end + 1;
-                commandsBegin = transaction ? commandsBegin : at;
+                readIndex = end + 1;
+                commandsStart = inTransaction ? commandsStart : readIndex;
                 return;
             }
         }
     }
 
-    private boolean word() {
-        if (filled - at < bulk + 2L) {
+    private boolean parseBulk() {
+        if (writeIndex - readIndex < bulkLength + 2L) {
             return false;
         }
-        int end = at + bulk;
+        int end = readIndex + bulkLength;
         if (buffer[end] != '\r' || buffer[end + 1] != '\n') {
-            throw malformed(end, "a word of more than the " + bulk + " bytes announced", "its end");
+            throw malformed(end, "a word of more than the " + bulkLength + " bytes announced", "its end");
         }
-        if (boundCount + 2 > bounds.length) {
-            bounds = Arrays.copyOf(bounds, 2 * bounds.length);
+        if (boundCount + 2 > argBounds.length) {
+            argBounds = Arrays.copyOf(argBounds, 2 * argBounds.length);
         }
-        bounds[boundCount++] = at;
-        bounds[boundCount++] = bulk;
-        at = end + 2;
-        bulk = NO_BULK;
-        return --wordsMissing == 0 && command();
+        argBounds[boundCount++] = readIndex;
+        argBounds[boundCount++] = bulkLength;
+        readIndex = end + 2;
+        bulkLength = NO_BULK;
+        return --argsRemaining == 0 && onCommandComplete();
     }
 
     /** Consumes the current header and returns its number; -1 if it is incomplete. */
-    private long header() {
-        int end = at + 1;
+    private long parseHeader() {
+        int end = readIndex + 1;
         long number = 0;
-        while (end < filled && buffer[end] >= '0' && buffer[end] <= '9') {
-            if (end - at > 18) {
-                throw malformed(at, "a number of more than 18 digits", "a length");
+        while (end < writeIndex && buffer[end] >= '0' && buffer[end] <= '9') {
+            if (end - readIndex > 18) {
+                throw malformed(readIndex, "a number of more than 18 digits", "a length");
             }
             number = 10 * number + (buffer[end++] - '0');
         }
-        if (end == filled || (end + 1 == filled && buffer[end] == '\r')) {
+        if (end == writeIndex || (end + 1 == writeIndex && buffer[end] == '\r')) {
             return -1;
         }
-        if (end == at + 1 || buffer[end] != '\r' || buffer[end + 1] != '\n') {
-            throw malformed(end, seen(buffer[end]), "a number and the end of its line");
+        if (end == readIndex + 1 || buffer[end] != '\r' || buffer[end + 1] != '\n') {
+            throw malformed(end, describeByte(buffer[end]), "a number and the end of its line");
         }
-        at = end + 2;
+        readIndex = end + 2;
         return number;
     }
 
     /** Handles a complete command; true if it completes a unit. */
-    private boolean command() {
-        if (is("SELECT")) {
-            select();
-            if (!transaction) {
-                commandsBegin = at;
+    private boolean onCommandComplete() {
+        if (isCommand("SELECT")) {
+            parseSelect();
+            if (!inTransaction) {
+                commandsStart = readIndex;
             }
             return false;
         }
-        if (transaction) {
-            if (is("EXEC")) {
+        if (inTransaction) {
+            if (isCommand("EXEC")) {
                 return true;
             }
-            if (is("MULTI") || is("DISCARD")) {
-                throw malformed(at, "MULTI or DISCARD within a transaction", "its commands or EXEC");
+            if (isCommand("MULTI") || isCommand("DISCARD")) {
+                throw malformed(readIndex, "MULTI or DISCARD within a transaction", "its commands or EXEC");
             }
-            keep();
+            addCommandToUnit();
             return false;
         }
-        if (is("PING") || (is("REPLCONF") && boundCount >= 4 && is(1, "GETACK"))) {
-            commandsBegin = at;
+        if (isCommand("PING") || (isCommand("REPLCONF") && boundCount >= 4 && argEquals(1, "GETACK"))) {
+            commandsStart = readIndex;
             return false;
         }
-        if (is("MULTI")) {
-            transaction = true;
+        if (isCommand("MULTI")) {
+            inTransaction = true;
             return false;
         }
-        if (is("EXEC") || is("DISCARD")) {
+        if (isCommand("EXEC") || isCommand("DISCARD")) {
             throw malformed(
-                    at, "the end of a transaction", "its beginning before; was the stream taken up within one?");
+                    readIndex, "the end of a transaction", "its beginning before; was the stream taken up within one?");
         }
-        keep();
+        addCommandToUnit();
         return true;
     }
 
-    private void select() {
+    private void parseSelect() {
         int index = -1;
-        if (boundCount == 4 && bounds[3] >= 1 && bounds[3] <= 9) {
+        if (boundCount == 4 && argBounds[3] >= 1 && argBounds[3] <= 9) {
             index = 0;
-            for (int i = bounds[2]; i < bounds[2] + bounds[3] && index >= 0; i++) {
+            for (int i = argBounds[2]; i < argBounds[2] + argBounds[3] && index >= 0; i++) {
                 index = buffer[i] >= '0' && buffer[i] <= '9' ? 10 * index + (buffer[i] - '0') : -1;
             }
         }
         if (index < 0) {
-            throw malformed(at, "a SELECT that names no database", "its number");
+            throw malformed(readIndex, "a SELECT that names no database", "its number");
         }
         database = index;
     }
 
-    private void keep() {
+    private void addCommandToUnit() {
         if (commands.size() == databases.length) {
             databases = Arrays.copyOf(databases, 2 * databases.length);
         }
         databases[commands.size()] = database;
-        commands.add(Arrays.copyOf(bounds, boundCount));
+        commands.add(Arrays.copyOf(argBounds, boundCount));
     }
 
-    private boolean is(String name) {
-        return is(0, name);
+    private boolean isCommand(String name) {
+        return argEquals(0, name);
     }
 
-    private boolean is(int word, String name) {
-        return CommandWords.is(buffer, bounds[2 * word], bounds[2 * word + 1], name);
+    private boolean argEquals(int argIndex, String name) {
+        return RespCommand.argEquals(buffer, argBounds[2 * argIndex], argBounds[2 * argIndex + 1], name);
     }
 
-    private Unit take() {
-        byte[] data = Arrays.copyOfRange(buffer, commandsBegin, at);
-        CommandWords[] words = new CommandWords[commands.size()];
-        for (int i = 0; i < words.length; i++) {
-            int[] places = moved(commands.get(i), commands.get(i).length, commandsBegin);
-            words[i] = transaction ? new CommandWords(data, places) : CommandWords.encoded(data, places);
-            if (last != null && words[i].is(0, last.words())) {
-                words[i].known = last;
+    private ReplicationUnit takeUnit() {
+        byte[] data = Arrays.copyOfRange(buffer, commandsStart, readIndex);
+        RespCommand[] parsed = new RespCommand[commands.size()];
+        for (int i = 0; i < parsed.length; i++) {
+            int[] bounds = shiftStarts(commands.get(i), commands.get(i).length, commandsStart);
+            parsed[i] = inTransaction ? new RespCommand(data, bounds) : RespCommand.ofEncoded(data, bounds);
+            if (lastType != null && parsed[i].argEquals(0, lastType.commandName())) {
+                parsed[i].cachedType = lastType;
             } else {
-                last = ReplicatedCommand.of(words[i]);
+                lastType = ReplicatedCommand.of(parsed[i]);
             }
         }
-        Unit unit = new Unit(
-                bufferAt + begin, bufferAt + at, words, Arrays.copyOf(databases, words.length), database, transaction);
+        ReplicationUnit unit = new ReplicationUnit(
+                bufferOffset + unitStart,
+                bufferOffset + readIndex,
+                parsed,
+                Arrays.copyOf(databases, parsed.length),
+                database,
+                inTransaction);
         commands.clear();
-        transaction = false;
-        begin = at;
-        commandsBegin = at;
+        inTransaction = false;
+        unitStart = readIndex;
+        commandsStart = readIndex;
         return unit;
     }
 
-    private Unit takeControls() {
-        Unit unit = Unit.empty(bufferAt + begin, bufferAt + at, database);
-        begin = at;
+    private ReplicationUnit takeControlUnit() {
+        ReplicationUnit unit = ReplicationUnit.empty(bufferOffset + unitStart, bufferOffset + readIndex, database);
+        unitStart = readIndex;
         return unit;
     }
 
-    /** Shifts the starts of words, which are at the even indexes, after so many bytes before them were dropped. */
-    private static int[] moved(int[] places, int count, int by) {
+    /** Adjusts the argument starts, at the even indexes, for bytes dropped before them. */
+    private static int[] shiftStarts(int[] bounds, int count, int droppedBytes) {
         for (int i = 0; i < count; i += 2) {
-            places[i] -= by;
+            bounds[i] -= droppedBytes;
         }
-        return places;
+        return bounds;
     }
 
-    private int doubled() {
-        return (int) Math.min(2L * buffer.length, MAX_UNIT);
+    private int doubledCapacity() {
+        return (int) Math.min(2L * buffer.length, MAX_UNIT_BYTES);
     }
 
     /** Makes room to read into, by dropping the consumed bytes or else by a larger buffer. */
-    private void makeRoom() {
-        if (filled < buffer.length && begin < filled) {
+    private void ensureWritable() {
+        if (writeIndex < buffer.length && unitStart < writeIndex) {
             return;
         }
-        int kept = filled - begin;
+        int kept = writeIndex - unitStart;
         int size = buffer.length;
-        if (kept < FIRST_ROOM / 2) {
-            size = FIRST_ROOM; // a large unit is over
-        } else if (begin == 0) {
-            size = doubled();
+        if (kept < INITIAL_BUFFER_BYTES / 2) {
+            size = INITIAL_BUFFER_BYTES; // shrink after a large unit
+        } else if (unitStart == 0) {
+            size = doubledCapacity();
             if (size == buffer.length) {
                 throw malformed(
-                        at, "a transaction of more than " + size + " bytes", "a smaller one; it cannot be kept");
+                        readIndex, "a transaction of more than " + size + " bytes", "a smaller one; it cannot be kept");
             }
         }
-        byte[] room = size == buffer.length ? buffer : new byte[size];
-        System.arraycopy(buffer, begin, room, 0, kept);
-        buffer = room;
-        moved(bounds, boundCount, begin);
-        for (int[] places : commands) {
-            moved(places, places.length, begin);
+        byte[] newBuffer = size == buffer.length ? buffer : new byte[size];
+        System.arraycopy(buffer, unitStart, newBuffer, 0, kept);
+        buffer = newBuffer;
+        shiftStarts(argBounds, boundCount, unitStart);
+        for (int[] bounds : commands) {
+            shiftStarts(bounds, bounds.length, unitStart);
         }
-        bufferAt += begin;
-        at -= begin;
-        filled -= begin;
-        commandsBegin -= begin;
-        begin = 0;
+        bufferOffset += unitStart;
+        readIndex -= unitStart;
+        writeIndex -= unitStart;
+        commandsStart -= unitStart;
+        unitStart = 0;
     }
 
     /** Shows a single byte only, since a stream may hold secrets. */
-    private static String seen(byte found) {
-        return found > ' ' && found < 127 ? "'" + (char) found + "'" : String.format("the byte 0x%02x", found);
+    private static String describeByte(byte value) {
+        return value > ' ' && value < 127 ? "'" + (char) value + "'" : String.format("the byte 0x%02x", value);
     }
 
-    private OperatorNeededException malformed(int place, String seen, String expected) {
-        String reason = seen + "; expected " + expected;
+    private OperatorNeededException malformed(int index, String actual, String expected) {
+        String reason = actual + "; expected " + expected;
         return new StreamStopsException(
-                "Offset " + (bufferAt + place) + " of the replication stream has " + reason
+                "Offset " + (bufferOffset + index) + " of the replication stream has " + reason
                         + ". Nothing behind it can be trusted: start a new full copy",
-                bufferAt + place,
+                bufferOffset + index,
                 reason);
     }
 }

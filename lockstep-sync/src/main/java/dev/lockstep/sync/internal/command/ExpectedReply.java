@@ -1,14 +1,14 @@
 package dev.lockstep.sync.internal.command;
 
 /**
- * The reply that an equal target gives to a replicated command. A server replicates only commands that changed something, so a
- * reply that reports no change shows that the target differs. So does every error.
+ * The reply that a target gives to a replicated command if its data equals the source's. A server replicates only commands that changed
+ * something, so a reply that reports no change shows that the target differs. So does any error.
  */
 public enum ExpectedReply {
     /** The reply proves nothing. This holds for removals, because the target may have expired the key itself. */
     ANY,
     /** Neither a null nor an empty array. */
-    SOMETHING,
+    NON_EMPTY,
     /** If an integer, then above 0. */
     POSITIVE,
     /** An array of integers, one of them above 0. */
@@ -16,23 +16,21 @@ public enum ExpectedReply {
     /** An array of integers, all of them above 0. */
     ALL_POSITIVE;
 
-    /** Whether a target that is equal may answer with this integer. */
-    public boolean allows(long integer) {
+    public boolean allowsInteger(long integer) {
         return this != POSITIVE || integer > 0;
     }
 
-    /** Whether a target that is equal may answer with a null. */
     public boolean allowsNull() {
         return this == ANY;
     }
 
-    /** Whether a target that is equal may answer with an array of so many elements, so many of them integers above 0. */
-    public boolean allowsArray(int elements, int positive) {
+    /** @param positiveCount how many of the elements are integers above 0 */
+    public boolean allowsArray(int elementCount, int positiveCount) {
         return switch (this) {
             case ANY, POSITIVE -> true;
-            case SOMETHING -> elements > 0;
-            case SOME_POSITIVE -> positive > 0;
-            case ALL_POSITIVE -> positive == elements && elements > 0;
+            case NON_EMPTY -> elementCount > 0;
+            case SOME_POSITIVE -> positiveCount > 0;
+            case ALL_POSITIVE -> positiveCount == elementCount && elementCount > 0;
         };
     }
 }

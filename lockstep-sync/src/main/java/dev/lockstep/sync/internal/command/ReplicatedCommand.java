@@ -8,20 +8,20 @@ import static dev.lockstep.sync.internal.command.CrossSlotRule.RELOCATED;
 import static dev.lockstep.sync.internal.command.CrossSlotRule.TRANSFERRED;
 import static dev.lockstep.sync.internal.command.ExpectedReply.ALL_POSITIVE;
 import static dev.lockstep.sync.internal.command.ExpectedReply.ANY;
+import static dev.lockstep.sync.internal.command.ExpectedReply.NON_EMPTY;
 import static dev.lockstep.sync.internal.command.ExpectedReply.POSITIVE;
-import static dev.lockstep.sync.internal.command.ExpectedReply.SOMETHING;
 import static dev.lockstep.sync.internal.command.ExpectedReply.SOME_POSITIVE;
-import static dev.lockstep.sync.internal.command.KeyPlaces.ALL;
-import static dev.lockstep.sync.internal.command.KeyPlaces.ALL_BUT_FIRST;
-import static dev.lockstep.sync.internal.command.KeyPlaces.COUNTED_PAIRS;
-import static dev.lockstep.sync.internal.command.KeyPlaces.DESTINATION_AND_COUNTED;
-import static dev.lockstep.sync.internal.command.KeyPlaces.EVERY_OTHER;
-import static dev.lockstep.sync.internal.command.KeyPlaces.FIRST;
-import static dev.lockstep.sync.internal.command.KeyPlaces.FIRST_TWO;
-import static dev.lockstep.sync.internal.command.KeyPlaces.NONE;
-import static dev.lockstep.sync.internal.command.KeyPlaces.RADIUS_AND_STORE;
-import static dev.lockstep.sync.internal.command.KeyPlaces.SECOND;
-import static dev.lockstep.sync.internal.command.KeyPlaces.SORT_AND_STORE;
+import static dev.lockstep.sync.internal.command.KeyPositions.ALL;
+import static dev.lockstep.sync.internal.command.KeyPositions.ALL_BUT_FIRST;
+import static dev.lockstep.sync.internal.command.KeyPositions.COUNTED_PAIRS;
+import static dev.lockstep.sync.internal.command.KeyPositions.DESTINATION_AND_COUNTED;
+import static dev.lockstep.sync.internal.command.KeyPositions.EVERY_OTHER;
+import static dev.lockstep.sync.internal.command.KeyPositions.FIRST;
+import static dev.lockstep.sync.internal.command.KeyPositions.FIRST_TWO;
+import static dev.lockstep.sync.internal.command.KeyPositions.NONE;
+import static dev.lockstep.sync.internal.command.KeyPositions.RADIUS_AND_STORE;
+import static dev.lockstep.sync.internal.command.KeyPositions.SECOND;
+import static dev.lockstep.sync.internal.command.KeyPositions.SORT_AND_STORE;
 
 import java.util.HashMap;
 import java.util.Locale;
@@ -30,11 +30,12 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A command that writes, or that a server sends to its replicas: where its keys are, how it is applied across slots, and which
- * reply an equal target gives.
+ * The table of write commands and other commands of a replication stream. Each entry gives the positions of the keys, how the command is
+ * applied if they span several slots, and the reply expected from a target with equal data. An entry with a string is never replicated
+ * itself; the string says what servers send instead.
  *
- * <p>The reply is that of its {@link PlainForm}. For a command that is not listed here, the copy reads the command's keys again
- * from the source. It stops only if the source cannot name these keys.
+ * <p>The reply is that of the command's {@link CanonicalForm}. For an unlisted command, the copy reads its keys again from the source, and
+ * stops only if the source cannot name them.
  */
 public enum ReplicatedCommand {
 
@@ -59,21 +60,21 @@ public enum ReplicatedCommand {
     DELIFEQ(FIRST, ANY),
     GETDEL(FIRST, ANY),
     GETEX(FIRST, POSITIVE),
-    GETSET(FIRST, SOMETHING),
+    GETSET(FIRST, NON_EMPTY),
     INCR(FIRST, ANY),
     INCRBY(FIRST, ANY),
     INCRBYFLOAT("SET with KEEPTTL"),
     INCREX("SET"),
-    MSET(EVERY_OTHER, INDEPENDENT, SOMETHING),
+    MSET(EVERY_OTHER, INDEPENDENT, NON_EMPTY),
     MSETEX(COUNTED_PAIRS, INDEPENDENT, POSITIVE),
-    MSETNX(EVERY_OTHER, INDEPENDENT, SOMETHING),
-    PSETEX(FIRST, SOMETHING),
-    SET(FIRST, SOMETHING),
+    MSETNX(EVERY_OTHER, INDEPENDENT, NON_EMPTY),
+    PSETEX(FIRST, NON_EMPTY),
+    SET(FIRST, NON_EMPTY),
     SETBIT(FIRST, ANY),
-    SETEX(FIRST, SOMETHING),
-    SETNX(FIRST, SOMETHING),
+    SETEX(FIRST, NON_EMPTY),
+    SETNX(FIRST, NON_EMPTY),
     SETRANGE(FIRST, ANY),
-    // HyperLogLogs; PFCOUNT keeps the count that it took in the value
+    // HyperLogLogs; PFCOUNT writes, since it caches the count in the value
     PFADD(FIRST, POSITIVE),
     PFCOUNT(ALL, ONE_SLOT, ANY),
     PFDEBUG(SECOND, ANY),
@@ -103,17 +104,17 @@ public enum ReplicatedCommand {
     BRPOP("RPOP"),
     BRPOPLPUSH("RPOPLPUSH"),
     LINSERT(FIRST, POSITIVE),
-    LMOVE(FIRST_TWO, TRANSFERRED, SOMETHING),
-    LMOVEM(FIRST_TWO, TRANSFERRED, SOMETHING),
+    LMOVE(FIRST_TWO, TRANSFERRED, NON_EMPTY),
+    LMOVEM(FIRST_TWO, TRANSFERRED, NON_EMPTY),
     LMPOP("LPOP or RPOP"),
-    LPOP(FIRST, SOMETHING),
+    LPOP(FIRST, NON_EMPTY),
     LPUSH(FIRST, POSITIVE),
     LPUSHX(FIRST, POSITIVE),
     LREM(FIRST, POSITIVE),
     LSET(FIRST, ANY),
     LTRIM(FIRST, ANY),
-    RPOP(FIRST, SOMETHING),
-    RPOPLPUSH(FIRST_TWO, TRANSFERRED, SOMETHING),
+    RPOP(FIRST, NON_EMPTY),
+    RPOPLPUSH(FIRST_TWO, TRANSFERRED, NON_EMPTY),
     RPUSH(FIRST, POSITIVE),
     RPUSHX(FIRST, POSITIVE),
     // Sets
@@ -139,15 +140,15 @@ public enum ReplicatedCommand {
     GEORADIUS(RADIUS_AND_STORE, COMPUTED, ANY),
     GEORADIUSBYMEMBER(RADIUS_AND_STORE, COMPUTED, ANY),
     GEOSEARCHSTORE(FIRST_TWO, COMPUTED, ANY),
-    ZADD(FIRST, SOMETHING),
+    ZADD(FIRST, NON_EMPTY),
     ZDIFFSTORE(DESTINATION_AND_COUNTED, COMPUTED, ANY),
-    ZINCRBY(FIRST, SOMETHING),
+    ZINCRBY(FIRST, NON_EMPTY),
     ZINTERSTORE(DESTINATION_AND_COUNTED, COMPUTED, ANY),
-    ZMOVE(FIRST_TWO, TRANSFERRED, SOMETHING),
+    ZMOVE(FIRST_TWO, TRANSFERRED, NON_EMPTY),
     ZMOVEMEMBER(FIRST_TWO, TRANSFERRED, POSITIVE),
     ZMPOP("ZPOPMIN or ZPOPMAX"),
-    ZPOPMAX(FIRST, SOMETHING),
-    ZPOPMIN(FIRST, SOMETHING),
+    ZPOPMAX(FIRST, NON_EMPTY),
+    ZPOPMIN(FIRST, NON_EMPTY),
     ZRANGESTORE(FIRST_TWO, COMPUTED, ANY),
     ZREM(FIRST, POSITIVE),
     ZREMRANGEBYLEX(FIRST, POSITIVE),
@@ -173,7 +174,7 @@ public enum ReplicatedCommand {
     // Streams
     XACK(FIRST, POSITIVE),
     XACKDEL(FIRST, SOME_POSITIVE),
-    XADD(FIRST, SOMETHING),
+    XADD(FIRST, NON_EMPTY),
     XAUTOCLAIM("XCLAIM"),
     XCFGSET(FIRST, ANY),
     XCLAIM(FIRST, ANY),
@@ -203,7 +204,7 @@ public enum ReplicatedCommand {
     PHMSET(FIRST, ANY),
     /** Later builds of Valkey have it in place of PHDELPREFIX. */
     PHPATHDEL(FIRST, ANY),
-    PHSET(FIRST, SOMETHING),
+    PHSET(FIRST, NON_EMPTY),
     // Vector sets
     VADD(FIRST, ANY),
     VREM(FIRST, POSITIVE),
@@ -230,7 +231,7 @@ public enum ReplicatedCommand {
     CLUSTER_SYNCSLOTS(NONE, ANY),
     EXEC(NONE, ANY),
     MULTI(NONE, ANY),
-    OPINFO(NONE, ANY), // the bookkeeping of a cloud
+    OPINFO(NONE, ANY), // bookkeeping of a cloud service
     PING(NONE, ANY),
     PUBLISH(NONE, ANY),
     REPLCONF(NONE, ANY),
@@ -238,94 +239,94 @@ public enum ReplicatedCommand {
     SPUBLISH(NONE, ANY),
     TRIMSLOTS(NONE, ANY);
 
-    /** Commands that are known by their second word. */
+    /** Commands that are identified by their subcommand. */
     private static final Set<String> CONTAINERS = Set.of("CLUSTER", "FUNCTION", "SCRIPT", "XGROUP");
 
     private static final Map<String, ReplicatedCommand> BY_NAME = new HashMap<>();
 
     static {
         for (ReplicatedCommand command : values()) {
-            BY_NAME.put(command.words, command);
+            BY_NAME.put(command.commandName, command);
         }
     }
 
-    private final String words = name().equals("RESTORE_ASKING") ? "RESTORE-ASKING" : name().replace('_', ' ');
-    private final KeyPlaces keys;
-    private final CrossSlotRule span;
-    private final ExpectedReply reply;
-    private final @Nullable String sentInstead;
+    private final String commandName = name().equals("RESTORE_ASKING") ? "RESTORE-ASKING" : name().replace('_', ' ');
+    private final KeyPositions keyPositions;
+    private final CrossSlotRule crossSlotRule;
+    private final ExpectedReply expectedReply;
+    private final @Nullable String replicatedAs;
 
-    ReplicatedCommand(KeyPlaces keys, ExpectedReply reply) {
-        this(keys, ONE_SLOT, reply);
+    ReplicatedCommand(KeyPositions keyPositions, ExpectedReply expectedReply) {
+        this(keyPositions, ONE_SLOT, expectedReply);
     }
 
-    ReplicatedCommand(KeyPlaces keys, CrossSlotRule span, ExpectedReply reply) {
-        this.keys = keys;
-        this.span = span;
-        this.reply = reply;
-        this.sentInstead = null;
+    ReplicatedCommand(KeyPositions keyPositions, CrossSlotRule crossSlotRule, ExpectedReply expectedReply) {
+        this.keyPositions = keyPositions;
+        this.crossSlotRule = crossSlotRule;
+        this.expectedReply = expectedReply;
+        this.replicatedAs = null;
     }
 
     /** One that never reaches a replica. */
-    ReplicatedCommand(String sentInstead) {
-        this.keys = NONE;
-        this.span = ONE_SLOT;
-        this.reply = ANY;
-        this.sentInstead = sentInstead;
+    ReplicatedCommand(String replicatedAs) {
+        this.keyPositions = NONE;
+        this.crossSlotRule = ONE_SLOT;
+        this.expectedReply = ANY;
+        this.replicatedAs = replicatedAs;
     }
 
     /** Null for an unknown command. */
-    public static @Nullable ReplicatedCommand of(CommandWords words) {
-        ReplicatedCommand known = words.known;
+    public static @Nullable ReplicatedCommand of(RespCommand args) {
+        ReplicatedCommand known = args.cachedType;
         if (known == null) {
-            known = named(words);
-            words.known = known;
+            known = lookUp(args);
+            args.cachedType = known;
         }
         return known;
     }
 
-    private static @Nullable ReplicatedCommand named(CommandWords words) {
-        String name = words.name();
-        if (words.count() > 1 && CONTAINERS.contains(name)) {
-            name += " " + words.text(1).toUpperCase(Locale.ROOT);
+    private static @Nullable ReplicatedCommand lookUp(RespCommand args) {
+        String name = args.name();
+        if (args.argCount() > 1 && CONTAINERS.contains(name)) {
+            name += " " + args.text(1).toUpperCase(Locale.ROOT);
         }
         return BY_NAME.get(name);
     }
 
     /** The name, with the subcommand if there is one. */
-    public String words() {
-        return words;
+    public String commandName() {
+        return commandName;
     }
 
-    public KeyPlaces keys() {
-        return keys;
+    public KeyPositions keyPositions() {
+        return keyPositions;
     }
 
-    public CrossSlotRule span() {
-        return span;
+    public CrossSlotRule crossSlotRule() {
+        return crossSlotRule;
     }
 
-    ExpectedReply reply() {
-        return reply;
+    ExpectedReply expectedReply() {
+        return expectedReply;
     }
 
     /** What servers send to their replicas in its place; null if it is sent as it is. */
-    public @Nullable String sentInstead() {
-        return sentInstead;
+    public @Nullable String replicatedAs() {
+        return replicatedAs;
     }
 
     /** Whether it moves several elements. Only a server that has both keys knows which ones. */
-    boolean movesSeveral() {
+    boolean movesSeveralElements() {
         return this == LMOVEM || this == ZMOVE || this == ZMOVEMEMBER;
     }
 
-    /** The places of the keys that it changes, in order. */
-    public int[] written(CommandWords command) {
-        int[] places = keys.of(command);
-        return switch (span) {
-            case ONE_SLOT, INDEPENDENT, RELOCATED, TRANSFERRED -> places;
-            case DUPLICATED -> new int[] {places[1]};
-            case COMPUTED -> new int[] {keys.destination(places)};
+    /** The argument indexes of the keys that the command modifies, in order. */
+    public int[] writtenKeyIndexes(RespCommand command) {
+        int[] indexes = keyPositions.indexesIn(command);
+        return switch (crossSlotRule) {
+            case ONE_SLOT, INDEPENDENT, RELOCATED, TRANSFERRED -> indexes;
+            case DUPLICATED -> new int[] {indexes[1]};
+            case COMPUTED -> new int[] {keyPositions.destinationIndex(indexes)};
         };
     }
 }

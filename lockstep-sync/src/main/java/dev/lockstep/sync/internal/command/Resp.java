@@ -12,36 +12,36 @@ public final class Resp {
         return text.getBytes(StandardCharsets.US_ASCII);
     }
 
-    /** A type's sign and a number, such as {@code $5} or {@code *3}, with its line end. */
-    public static void header(ByteBuf out, char sign, long number) {
-        out.writeByte(sign);
-        decimal(out, number);
-        end(out);
+    /** Writes a header line such as {@code $5} or {@code *3}. */
+    public static void writeHeader(ByteBuf out, char typeByte, long number) {
+        out.writeByte(typeByte);
+        writeDecimal(out, number);
+        writeCrlf(out);
     }
 
-    public static void bulk(ByteBuf out, byte[] data, int from, int length) {
-        header(out, '$', length);
+    public static void writeBulk(ByteBuf out, byte[] data, int from, int length) {
+        writeHeader(out, '$', length);
         out.writeBytes(data, from, length);
-        end(out);
+        writeCrlf(out);
     }
 
-    public static void bulk(ByteBuf out, byte[] word) {
-        bulk(out, word, 0, word.length);
+    public static void writeBulk(ByteBuf out, byte[] value) {
+        writeBulk(out, value, 0, value.length);
     }
 
     /** One bulk string that holds a number. */
-    public static void bulk(ByteBuf out, long number) {
-        header(out, '$', digits(number));
-        decimal(out, number);
-        end(out);
+    public static void writeBulk(ByteBuf out, long number) {
+        writeHeader(out, '$', digitCount(number));
+        writeDecimal(out, number);
+        writeCrlf(out);
     }
 
-    public static void end(ByteBuf out) {
+    public static void writeCrlf(ByteBuf out) {
         out.writeByte('\r');
         out.writeByte('\n');
     }
 
-    private static void decimal(ByteBuf out, long number) {
+    private static void writeDecimal(ByteBuf out, long number) {
         if (number < 0) {
             out.writeCharSequence(Long.toString(number), StandardCharsets.US_ASCII);
             return;
@@ -55,7 +55,7 @@ public final class Resp {
         }
     }
 
-    static int digits(long number) {
+    static int digitCount(long number) {
         if (number < 0) {
             return Long.toString(number).length();
         }

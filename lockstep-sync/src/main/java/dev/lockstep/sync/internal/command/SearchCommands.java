@@ -3,7 +3,9 @@ package dev.lockstep.sync.internal.command;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Commands that change search indexes and no key, in the forms in which servers with search send them to replicas. */
+/**
+ * Recognizes the replicated forms of the {@code FT.*} commands that change search indexes but no keys. A copy skips them with a warning.
+ */
 public final class SearchCommands {
     /* These must be listed, since a server does not identify them: it flags them as writes, as FT.DROPINDEX may be, and hides those
      * that begin with an underscore. Search 1 kept its indexes in keys, and replicated FT.CREATE and FT.DROP unchanged: those are
@@ -13,7 +15,7 @@ public final class SearchCommands {
     private static final String DROP_INDEX = "FT.DROPINDEX";
 
     /** Maps the replicated name to the name that the client called. */
-    private static final Map<String, String> CALLED = Map.ofEntries(
+    private static final Map<String, String> CLIENT_NAMES = Map.ofEntries(
             Map.entry("FT._CREATEIFNX", "FT.CREATE"),
             Map.entry("FT._RESTOREIFNX", "FT.CREATE"),
             Map.entry("FT._ALTERIFNX", "FT.ALTER"),
@@ -29,24 +31,24 @@ public final class SearchCommands {
     private SearchCommands() {}
 
     /** The command that the client called, if it is known to change no key itself; else null. */
-    public static @Nullable String called(CommandWords sent) {
-        String name = sent.name();
-        String called = CALLED.get(name.startsWith("_") ? name.substring(1) : name);
-        return called == null || keepsKeys(called, sent) ? called : null;
+    public static @Nullable String clientCommandName(RespCommand replicated) {
+        String name = replicated.name();
+        String clientName = CLIENT_NAMES.get(name.startsWith("_") ? name.substring(1) : name);
+        return clientName == null || keepsKeys(clientName, replicated) ? clientName : null;
     }
 
     /** When an index is dropped with its keys, the server replicates a DEL for each key, and a drop that keeps the keys. */
-    private static boolean keepsKeys(String called, CommandWords sent) {
-        return switch (called) {
-            case DROP -> sent.count() == 3 && sent.text(2).endsWith("KEEPDOCS");
-            case DROP_INDEX -> sent.count() == 2 || sent.is(2, "_FORCEKEEPDOCS");
+    private static boolean keepsKeys(String clientName, RespCommand replicated) {
+        return switch (clientName) {
+            case DROP -> replicated.argCount() == 3 && replicated.text(2).endsWith("KEEPDOCS");
+            case DROP_INDEX -> replicated.argCount() == 2 || replicated.argEquals(2, "_FORCEKEEPDOCS");
             default -> true;
         };
     }
 
     /** The warning that the command is not copied. */
-    public static String leftOut(String called) {
-        return called
+    public static String skippedWarning(String clientName) {
+        return clientName
                 + " was called at the source and is not copied, since it changes search indexes and no keys. Call it at the"
                 + " target too";
     }

@@ -1,27 +1,28 @@
 package dev.lockstep.sync.internal.command;
 
 /**
- * A command whose keys all are in one slot of the target, in its {@link PlainForm}.
+ * A replicated command whose keys are all in one slot of the target.
  *
- * @param slot of its keys; 0 if the target is not sharded
+ * @param args the command in {@link CanonicalForm}, so with absolute expiry times
+ * @param slot 0 if the target is not sharded
  */
-public record SlotCommand(ReplicatedCommand command, CommandWords words, int slot) {
+public record SlotCommand(ReplicatedCommand type, RespCommand args, int slot) {
 
-    public ExpectedReply reply() {
-        boolean hasCondition = (command == ReplicatedCommand.HPEXPIREAT && !words.is(3, "FIELDS"))
-                || (command == ReplicatedCommand.SPEXPIREAT && !words.is(3, "MEMBERS"));
-        return hasCondition ? ExpectedReply.SOME_POSITIVE : command.reply();
+    /** The reply of a target with equal data. With a condition such as NX, only some fields or members need to change. */
+    public ExpectedReply expectedReply() {
+        boolean hasCondition = (type == ReplicatedCommand.HPEXPIREAT && !args.argEquals(3, "FIELDS"))
+                || (type == ReplicatedCommand.SPEXPIREAT && !args.argEquals(3, "MEMBERS"));
+        return hasCondition ? ExpectedReply.SOME_POSITIVE : type.expectedReply();
     }
 
-    /** The same command with an expiry time that is so much later. */
-    public SlotCommand withGrace(long millis) {
-        CommandWords later = CommandExpiry.later(command, words, millis);
-        return later == words ? this : new SlotCommand(command, later, slot);
+    public SlotCommand withDelayedExpiry(long millis) {
+        RespCommand delayed = CommandExpiry.postpone(type, args, millis);
+        return delayed == args ? this : new SlotCommand(type, delayed, slot);
     }
 
     /** The name and the slot, never a value. */
     @Override
     public String toString() {
-        return command.words() + " in slot " + slot;
+        return type.commandName() + " in slot " + slot;
     }
 }

@@ -6,10 +6,11 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * What a {@code CLUSTER SYNCSLOTS} or {@code TRIMSLOTS} in a shard's stream says of slots that move at once. Immutable.
+ * An event of an atomic slot migration, parsed from {@code CLUSTER SYNCSLOTS} or {@code TRIMSLOTS} in a shard's replication stream.
+ * Immutable.
  *
- * @param name of the move, if it begins or ends
- * @param slots those that move, if it begins
+ * @param name the migration's name if it begins or ends; otherwise empty
+ * @param slots the migrating slots if it begins; otherwise empty
  */
 public record SlotImportEvent(Kind kind, String name, List<SlotRange> slots) {
     /* Valkey: CLUSTER SYNCSLOTS ESTABLISH SOURCE id NAME name SLOTSRANGE first last …
@@ -32,24 +33,27 @@ public record SlotImportEvent(Kind kind, String name, List<SlotRange> slots) {
     private static final Set<String> FAILURES = Set.of("failed", "canceled");
 
     /** Whether a command is such an event. */
-    public static boolean isOne(CommandWords words) {
-        return words.is(0, "TRIMSLOTS") || (words.is(0, "CLUSTER") && words.count() > 1 && words.is(1, "SYNCSLOTS"));
+    public static boolean isEvent(RespCommand args) {
+        return args.argEquals(0, "TRIMSLOTS")
+                || (args.argEquals(0, "CLUSTER") && args.argCount() > 1 && args.argEquals(1, "SYNCSLOTS"));
     }
 
-    /** Reads a command that {@link #isOne is one}. A form that is not known is {@link Kind#OTHER}. */
-    public static SlotImportEvent of(CommandWords words) {
+    /** Parses a command for which {@link #isEvent} is true. An unknown form yields {@link Kind#OTHER}. */
+    public static SlotImportEvent parse(RespCommand args) {
         try {
-            if (words.is(0, "TRIMSLOTS")) {
+            if (args.argEquals(0, "TRIMSLOTS")) {
                 return of(Kind.LEAVING, "");
             }
-            if (words.is(2, "ESTABLISH")) {
-                return new SlotImportEvent(Kind.BEGUN, words.text(after(words, "NAME")), ranges(words));
+            if (args.argEquals(2, "ESTABLISH")) {
+                return new SlotImportEvent(Kind.BEGUN, args.text(indexOfOptionValue(args, "NAME")), parseRanges(args));
             }
-            if (words.is(2, "FINISH")) {
-                Kind kind = words.is(after(words, "STATE"), "SUCCESS") ? Kind.SUCCEEDED : Kind.FAILED;
-                return of(kind, words.text(after(words, "NAME")));
+            if (args.argEquals(2, "FINISH")) {
+                Kind kind = args.argEquals(indexOfOptionValue(args, "STATE"), "SUCCESS") ? Kind.SUCCEEDED : Kind.FAILED;
+                return of(kind, args.text(indexOfOptionValue(args, "NAME")));
             }
-            return words.is(2, "CONF") && words.is(3, "ASM-TASK") ? ofTask(words.text(4)) : of(Kind.OTHER, "");
+            return args.argEquals(2, "CONF") && args.argEquals(3, "ASM-TASK")
+                    ? parseAsmTask(args.text(4))
+                    : of(Kind.OTHER, "");
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
             return of(Kind.OTHER, "");
         }
@@ -59,25 +63,26 @@ public record SlotImportEvent(Kind kind, String name, List<SlotRange> slots) {
         return new SlotImportEvent(kind, name, List.of());
     }
 
-    private static int after(CommandWords words, String option) {
-        int at = 3;
-        while (!words.is(at, option)) {
-            at += 2;
+    private static int indexOfOptionValue(RespCommand args, String option) {
+        int index = 3;
+        while (!args.argEquals(index, option)) {
+            index += 2;
         }
-        return at + 1;
+        return index + 1;
     }
 
-    private static List<SlotRange> ranges(CommandWords words) {
+    private static List<SlotRange> parseRanges(RespCommand args) {
         List<SlotRange> ranges = new ArrayList<>();
-        for (int i = after(words, "SLOTSRANGE");
-                i < words.count() && words.text(i).matches("\\d+");
+        for (int i = indexOfOptionValue(args, "SLOTSRANGE");
+                i < args.argCount() && args.text(i).matches("\\d+");
                 i += 2) {
-            ranges.add(new SlotRange(Math.toIntExact(words.number(i)), Math.toIntExact(words.number(i + 1))));
+            ranges.add(new SlotRange(Math.toIntExact(args.number(i)), Math.toIntExact(args.number(i + 1))));
         }
         return List.copyOf(ranges);
     }
 
-    private static SlotImportEvent ofTask(String task) {
+    private static SlotImportEvent parseAsmTask(String task) {
+        // name:source:destination:direction:state:ranges
         String[] parts = task.split(":", -1);
         if (!parts[3].equals("import")) {
             return of(parts[3].equals("migrate") ? Kind.LEAVING : Kind.OTHER, "");
@@ -87,21 +92,20 @@ public record SlotImportEvent(Kind kind, String name, List<SlotRange> slots) {
         }
         List<SlotRange> ranges = new ArrayList<>();
         for (String range : parts[5].strip().split(" ", -1)) {
-            String[] ends = range.split("-", -1);
-            ranges.add(new SlotRange(Integer.parseInt(ends[0]), Integer.parseInt(ends[ends.length - 1])));
+            String[] bounds = range.split("-", -1);
+            ranges.add(new SlotRange(Integer.parseInt(bounds[0]), Integer.parseInt(bounds[bounds.length - 1])));
         }
         return new SlotImportEvent(Kind.BEGUN, parts[0], List.copyOf(ranges));
     }
 
-    /** Whether it ends the move with that name. */
-    public boolean ends(String move) {
-        return (kind == Kind.SUCCEEDED || kind == Kind.FAILED) && name.equals(move);
+    public boolean endsMigration(String migrationName) {
+        return (kind == Kind.SUCCEEDED || kind == Kind.FAILED) && name.equals(migrationName);
     }
 
     /** The command that removes all keys of the slots. */
-    public CommandWords flush() {
-        CommandBuilder line = new CommandBuilder("SFLUSH");
-        slots.forEach(range -> line.add(range.first()).add(range.last()));
-        return line.words();
+    public RespCommand flushCommand() {
+        CommandBuilder builder = new CommandBuilder("SFLUSH");
+        slots.forEach(range -> builder.add(range.first()).add(range.last()));
+        return builder.build();
     }
 }

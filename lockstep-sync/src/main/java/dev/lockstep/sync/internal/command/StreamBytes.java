@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.command;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** The bytes of a replication stream as far as they have arrived, by their offsets in the source's history. Thread-safe. */
+/** Random access, by replication offset, to the bytes of a replication stream that have arrived so far. Thread-safe. */
 public interface StreamBytes {
 
     /**

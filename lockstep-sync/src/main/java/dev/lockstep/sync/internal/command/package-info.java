@@ -1,7 +1,6 @@
 /**
- * The commands of a stream: where it is cut, and what each command does to which slots.
- *
- * <p>Knows neither connections nor files.
+ * Parses a replication stream into commands and transactions, and decides how each is applied to the slots of a target. Independent of
+ * connections and files.
  */
 @NullMarked
 package dev.lockstep.sync.internal.command;

@@ -7,19 +7,19 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Passes the events of a copy to the user's listener, and to the log. A listener that throws does no harm. Thread-safe. */
+/** Passes the events of a copy to the user's listener and to the log. Listener exceptions are logged and ignored. Thread-safe. */
 public final class CopyEvents {
 
     private static final Logger LOG = LoggerFactory.getLogger(CopyEvents.class);
 
     private final SyncListener listener;
-    private final Set<String> leftOut = ConcurrentHashMap.newKeySet();
+    private final Set<String> reportedSkips = ConcurrentHashMap.newKeySet();
 
     public CopyEvents(SyncListener listener) {
         this.listener = listener;
     }
 
-    public void send(Consumer<SyncListener> event) {
+    public void notifyListener(Consumer<SyncListener> event) {
         try {
             event.accept(listener);
         } catch (RuntimeException e) {
@@ -27,21 +27,23 @@ public final class CopyEvents {
         }
     }
 
-    /** Reports something that the source has beside its keys and that is not copied: once, although every shard has it. */
-    public void leftOut(String what) {
-        if (leftOut.add(what)) {
-            LOG.warn("{}", what);
-            send(listener -> listener.leftOut(what));
+    /**
+     * Warns of non-key data, such as a search index, that is not copied. Each message is reported once, although every shard may raise it.
+     */
+    public void warnNotCopied(String message) {
+        if (reportedSkips.add(message)) {
+            LOG.warn("{}", message);
+            notifyListener(listener -> listener.leftOut(message));
         }
     }
 
-    public void hotKey(String warning) {
+    public void warnHotKey(String warning) {
         LOG.warn("{}", warning);
-        send(listener -> listener.hotKey(warning));
+        notifyListener(listener -> listener.hotKey(warning));
     }
 
-    public void keyByKey(String how) {
-        LOG.warn("{}", how);
-        send(listener -> listener.keyByKey(how));
+    public void warnKeyByKey(String message) {
+        LOG.warn("{}", message);
+        notifyListener(listener -> listener.keyByKey(message));
     }
 }

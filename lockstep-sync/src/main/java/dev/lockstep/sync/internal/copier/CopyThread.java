@@ -19,12 +19,12 @@ import org.slf4j.LoggerFactory;
 public abstract class CopyThread {
 
     private static final Logger LOG = LoggerFactory.getLogger(CopyThread.class);
-    private static final long FIRST_PAUSE_MILLIS = 100;
-    private static final long LAST_PAUSE_MILLIS = 3_000;
+    private static final long INITIAL_BACKOFF_MILLIS = 100;
+    private static final long MAX_BACKOFF_MILLIS = 3_000;
 
     private final String subject;
     private final Thread thread;
-    private final AtomicLong setbacks = new AtomicLong();
+    private final AtomicLong transientFailureCount = new AtomicLong();
     private volatile boolean stopped;
     private volatile @Nullable RuntimeException failure;
 
@@ -42,11 +42,11 @@ public abstract class CopyThread {
     /** Runs from connecting to the first failure, or until {@link #isStopped}. */
     protected abstract void runSession() throws RetryLaterException, InterruptedException;
 
-    /** A number that grows when a session achieves something. The pause before the next session is short then. */
-    protected abstract long achieved();
+    /** A number that grows when a session makes progress, which resets the backoff. */
+    protected abstract long progressCounter();
 
     /** The progress of each shard that it copies. */
-    protected abstract List<ShardProgress> shards();
+    protected abstract List<ShardProgress> shardProgress();
 
     public final void start() {
         thread.start();
@@ -54,30 +54,32 @@ public abstract class CopyThread {
 
     private void run() {
         try {
-            for (long pause = FIRST_PAUSE_MILLIS; !stopped; pause = Math.min(LAST_PAUSE_MILLIS, 2 * pause)) {
+            for (long backoffMillis = INITIAL_BACKOFF_MILLIS;
+                    !stopped;
+                    backoffMillis = Math.min(MAX_BACKOFF_MILLIS, 2 * backoffMillis)) {
                 LOG.debug("{} starts a session", this);
-                long before = achieved();
+                long progressBefore = progressCounter();
                 try {
                     runSession();
                 } catch (RetryLaterException e) {
                     if (!stopped) { // the stop itself may have caused the failure
                         LOG.info("{}: {}; going on soon", this, e.getMessage());
-                        setback(String.valueOf(e.getMessage()));
+                        reportTransientFailure(String.valueOf(e.getMessage()));
                     }
                 }
-                pause = achieved() > before ? FIRST_PAUSE_MILLIS : pause;
-                Thread.sleep(stopped ? 0 : pause);
+                backoffMillis = progressCounter() > progressBefore ? INITIAL_BACKOFF_MILLIS : backoffMillis;
+                Thread.sleep(stopped ? 0 : backoffMillis);
             }
-            ended(null);
+            onExit(null);
         } catch (InterruptedException e) {
-            ended(null);
+            onExit(null);
         } catch (RuntimeException e) {
-            ended(e);
+            onExit(e);
         } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
             String advice = e instanceof OutOfMemoryError
                     ? ". Start again with a larger heap, such as JDK_JAVA_OPTIONS=-Xmx1g; the copy goes on where it was"
                     : "";
-            ended(new OperatorNeededException(subject + " cannot be copied any further: " + e + advice, e));
+            onExit(new OperatorNeededException(subject + " cannot be copied any further: " + e + advice, e));
             throw e;
         } finally {
             LOG.debug("{} has ended, {}", this, stopped ? "on request" : "after a failure");
@@ -87,32 +89,31 @@ public abstract class CopyThread {
     /**
      * Called on the thread just before it ends.
      *
-     * @param why null if it was stopped
+     * @param cause null if it was stopped
      */
-    protected void ended(@Nullable RuntimeException why) {
-        if (why != null) {
-            RuntimeException forUser = OperatorNeededException.forUser(why);
+    protected void onExit(@Nullable RuntimeException cause) {
+        if (cause != null) {
+            RuntimeException forUser = OperatorNeededException.toApiException(cause);
             failure = forUser;
-            shards().forEach(shard -> shard.ended(forUser));
+            shardProgress().forEach(shard -> shard.onFatalFailure(forUser));
         }
     }
 
     /** Reports a failure after which the copy tries again. */
-    public final void setback(String why) {
-        setbacks.incrementAndGet();
-        shards().forEach(shard -> shard.setback(why));
+    public final void reportTransientFailure(String reason) {
+        transientFailureCount.incrementAndGet();
+        shardProgress().forEach(shard -> shard.onTransientFailure(reason));
     }
 
-    /** Counts the failures so far. */
-    public final long setbacks() {
-        return setbacks.get();
+    public final long transientFailureCount() {
+        return transientFailureCount.get();
     }
 
     /** @throws SyncException if a failure has ended the thread */
-    public final void throwFailure() {
-        RuntimeException why = failure;
-        if (why != null) {
-            throw new SyncException(String.valueOf(why.getMessage()), why);
+    public final void throwIfFailed() {
+        RuntimeException cause = failure;
+        if (cause != null) {
+            throw new SyncException(String.valueOf(cause.getMessage()), cause);
         }
     }
 
@@ -133,7 +134,7 @@ public abstract class CopyThread {
         interruptible = false;
     }
 
-    private synchronized void askToStop() {
+    private synchronized void requestStop() {
         stopped = true;
         if (interruptible) {
             thread.interrupt();
@@ -142,14 +143,14 @@ public abstract class CopyThread {
 
     /** Interrupts the thread in any case, and waits for its end. */
     public final void stopNow() throws InterruptedException {
-        askToStop();
+        requestStop();
         thread.interrupt();
         thread.join();
     }
 
     /** Stops threads together. One that has not ended within the timeout is interrupted. */
     public static void stopAll(List<? extends CopyThread> copies, Duration timeout) {
-        copies.forEach(CopyThread::askToStop);
+        copies.forEach(CopyThread::requestStop);
         boolean interrupted = false;
         for (CopyThread copy : copies) {
             try {

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 
-/** The copier of a member without slots, as there is one if members outnumber shards. */
+/** A no-op copier for a process that was assigned no slots. That happens if more processes share a copy than the source has shards. */
 public final class IdleCopier implements SourceCopier {
 
     @Override
@@ -14,22 +14,22 @@ public final class IdleCopier implements SourceCopier {
     }
 
     @Override
-    public BooleanSupplier inStep(Duration bound) {
+    public BooleanSupplier inSyncCondition(Duration timeout) {
         return () -> true;
     }
 
     @Override
-    public long setbacks() {
+    public long transientFailureCount() {
         return 0;
     }
 
     @Override
-    public int numberOf(String shard) {
+    public int shardNumberOf(String shard) {
         return -1;
     }
 
     @Override
-    public void throwFailure() {}
+    public void throwIfFailed() {}
 
     @Override
     public void close() {}

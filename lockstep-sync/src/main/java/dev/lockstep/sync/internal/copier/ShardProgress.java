@@ -9,19 +9,22 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The current progress of one source shard's copy. The copy's thread writes it, and any thread may read it. */
+/**
+ * The mutable progress of one source shard's copy, from which {@link SyncProgress.Lane} reports are built. It also notifies the user's
+ * listener of phase changes and failures. The copy's thread writes it, and any thread may read it.
+ */
 public final class ShardProgress {
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardProgress.class);
 
-    private static final long SAMPLE_EVERY = 50_000_000;
-    private static final long MILLI = 1_000_000;
+    private static final long SAMPLE_INTERVAL_NANOS = 50_000_000;
+    private static final long NANOS_PER_MILLI = 1_000_000;
 
     /** The end of the received stream at one time. */
-    private record Sample(long at, long end) {}
+    private record Sample(long timeNanos, long endOffset) {}
 
     private final String shard;
-    private final LongSupplier clock;
+    private final LongSupplier nanoClock;
     private final CopyEvents events;
     private final ArrayDeque<Sample> samples = new ArrayDeque<>();
 
@@ -30,32 +33,31 @@ public final class ShardProgress {
     private long snapshotBytes;
     private long snapshotTotal = -1;
     private long keys;
-    private long applied;
-    private long written;
+    private long appliedOffset;
+    private long writtenOffset;
     private long units;
     private long lagMillis;
-    private String trouble = "";
+    private String problem = "";
 
     /** Since when the target lacks something; null if it lacks nothing. The lag must grow while the copy's thread is blocked too. */
-    private @Nullable Long behindSince;
+    private @Nullable Long behindSinceNanos;
 
-    /** An offset of the source's primary that the target lacked. Unlike {@link #behindSince}, it counts writes that do not arrive. */
-    private @Nullable Sample awaited;
+    /** An offset of the source's primary that the target lacked. Unlike {@link #behindSinceNanos}, it counts writes that do not arrive. */
+    private @Nullable Sample pendingSourceOffset;
 
-    /** The trouble that the listener last heard of, until the copy advances again. */
-    private String reportedTrouble = "";
+    /** The problem last reported to the listener. Cleared when the copy advances. */
+    private String reportedProblem = "";
 
     private boolean reportedEmptySource;
-    private long unitsOfSession;
+    private long lastSessionUnits;
 
-    /** @param clock monotonic nanoseconds */
-    public ShardProgress(String shard, LongSupplier clock, CopyEvents events) {
+    public ShardProgress(String shard, LongSupplier nanoClock, CopyEvents events) {
         this.shard = shard;
-        this.clock = clock;
+        this.nanoClock = nanoClock;
         this.events = events;
     }
 
-    public void phase(ShardRecord.Phase recorded) {
+    public void setPhase(ShardRecord.Phase recorded) {
         SyncProgress.Phase next = switch (recorded) {
             case COPY -> SyncProgress.Phase.FULL_COPY;
             case CATCH_UP, BEHIND -> SyncProgress.Phase.CATCH_UP;
@@ -69,147 +71,161 @@ public final class ShardProgress {
             if (next == SyncProgress.Phase.FULL_COPY) {
                 samples.clear(); // the stream after it may have lower offsets, and would take long to reach these
             }
-            trouble = "";
+            problem = "";
             reportedEmptySource = false;
         }
         if (changed) {
             LOG.debug("Shard {} enters phase {}", shard, next);
-            events.send(listener -> listener.phase(shard, next));
+            events.notifyListener(listener -> listener.phase(shard, next));
         }
     }
 
     /** Reports how many bytes and keys of the snapshot have been copied. */
-    public synchronized void snapshot(long bytes, long total, long copiedKeys) {
+    public synchronized void onSnapshotProgress(long bytes, long total, long copiedKeys) {
         snapshotBytes = bytes;
         snapshotTotal = total;
         keys = copiedKeys;
-        trouble = "";
+        problem = "";
     }
 
     /**
-     * The stream has arrived up to {@code end}, and is applied up to {@code frontier}.
+     * Records that the stream has arrived up to {@code endOffset}, and is applied up to {@code processedOffset}.
      *
-     * @param held the offset up to which the target holds everything; less than the frontier while keys are in doubt
-     * @param sessionUnits how many units this session has applied
-     * @return for how long the target has lacked something, in milliseconds
+     * @param consistentOffset the offset up to which the target has everything; lower while keys await repair
+     * @param sessionUnits the commands and transactions applied since the last reconnect
+     * @return the lag in milliseconds
      */
-    public synchronized long stream(long held, long frontier, long end, long sessionUnits) {
-        long now = clock.getAsLong();
+    public synchronized long onStreamProgress(
+            long consistentOffset, long processedOffset, long endOffset, long sessionUnits) {
+        long nowNanos = nanoClock.getAsLong();
         if (samples.isEmpty()
-                || (now - samples.peekLast().at() >= SAMPLE_EVERY
-                        && end > samples.peekLast().end())) {
-            samples.add(new Sample(now, end));
+                || (nowNanos - samples.peekLast().timeNanos() >= SAMPLE_INTERVAL_NANOS
+                        && endOffset > samples.peekLast().endOffset())) {
+            samples.add(new Sample(nowNanos, endOffset));
         }
-        while (!samples.isEmpty() && samples.peek().end() <= frontier) {
+        while (!samples.isEmpty() && samples.peek().endOffset() <= processedOffset) {
             samples.remove();
         }
-        long lagNanos =
-                frontier >= end || samples.isEmpty() ? 0 : now - samples.peek().at();
-        reportedTrouble = held > applied ? "" : reportedTrouble;
-        units += sessionUnits < unitsOfSession
+        long lagNanos = processedOffset >= endOffset || samples.isEmpty()
+                ? 0
+                : nowNanos - samples.peek().timeNanos();
+        reportedProblem = consistentOffset > appliedOffset ? "" : reportedProblem;
+        units += sessionUnits < lastSessionUnits
                 ? sessionUnits
-                : sessionUnits - unitsOfSession; // a new session counts from 0
-        unitsOfSession = sessionUnits;
-        advance(held, end, lagNanos, now);
+                : sessionUnits - lastSessionUnits; // a new session counts from 0
+        lastSessionUnits = sessionUnits;
+        advance(consistentOffset, endOffset, lagNanos, nowNanos);
         return lagMillis;
     }
 
-    /** A copy key by key has read a key because the source reported a change of it. */
-    public synchronized void changeRead() {
+    /** Counts a key that a key-by-key copy read because the source reported a change. */
+    public synchronized void onChangedKeyRead() {
         units++;
     }
 
-    /** A copy key by key has read a value in a scan of all keys. Until the copy is live, such values count as its snapshot. */
-    public synchronized void valueRead(int bytes) {
+    /** Counts a value that a key-by-key copy read in a full scan. Until the copy is live, such values count as its snapshot. */
+    public synchronized void onScannedValueRead(int bytes) {
         if (phase != SyncProgress.Phase.LIVE) {
             keys++;
             snapshotBytes += bytes;
         }
     }
 
-    /** A copy key by key follows the source, so the listener hears of the next trouble even if it is the last one again. */
-    public synchronized void advanced() {
-        reportedTrouble = "";
+    /** Called when a key-by-key copy makes progress, so that the next problem is reported even if it repeats the last one. */
+    public synchronized void clearReportedProblem() {
+        reportedProblem = "";
     }
 
-    /** As {@link #now()}, for a copy key by key, whose offsets count the bytes of the names of changed keys. */
-    public synchronized SyncProgress.Lane keyByKey(long done, long all, long waitedMillis) {
+    /** As {@link #toLane()}, for a key-by-key copy, whose offsets count the bytes of the names of changed keys. */
+    public synchronized SyncProgress.Lane toKeywiseLane(long copiedBytes, long totalBytes, long waitedMillis) {
         return new SyncProgress.Lane(
-                shard, phase, snapshotBytes, snapshotTotal, keys, done, all, units, waitedMillis, trouble);
+                shard,
+                phase,
+                snapshotBytes,
+                snapshotTotal,
+                keys,
+                copiedBytes,
+                totalBytes,
+                units,
+                waitedMillis,
+                problem);
     }
 
-    private void advance(long held, long end, long lagNanos, long now) {
-        applied = held;
-        written = end;
-        lagMillis = lagNanos / MILLI;
-        behindSince = held >= end && lagNanos == 0 ? null : (Long) (now - lagNanos);
-        trouble = "";
+    private void advance(long consistentOffset, long endOffset, long lagNanos, long nowNanos) {
+        appliedOffset = consistentOffset;
+        writtenOffset = endOffset;
+        lagMillis = lagNanos / NANOS_PER_MILLI;
+        behindSinceNanos = consistentOffset >= endOffset && lagNanos == 0 ? null : (Long) (nowNanos - lagNanos);
+        problem = "";
     }
 
     /** Reports a failure after which the copy tries again. */
-    void setback(String why) {
+    void onTransientFailure(String reason) {
         boolean changed;
         synchronized (this) {
-            changed = !why.equals(reportedTrouble);
-            reportedTrouble = why;
-            trouble = why;
+            changed = !reason.equals(reportedProblem);
+            reportedProblem = reason;
+            problem = reason;
         }
         if (changed) {
-            events.send(listener -> listener.hindered(shard, why));
+            events.notifyListener(listener -> listener.hindered(shard, reason));
         }
     }
 
-    /** The source holds no key, though the target does. The listener hears of that once, until the copy next reports a phase. */
-    public void sourceIsEmpty() {
+    /** Reports that the source has no keys although the target has. The listener is notified once per {@link #setPhase} call. */
+    public void onSourceEmpty() {
         boolean isNew;
         synchronized (this) {
             isNew = !reportedEmptySource;
             reportedEmptySource = true;
         }
         if (isNew) {
-            events.send(listener -> listener.sourceIsEmpty(shard));
+            events.notifyListener(listener -> listener.sourceIsEmpty(shard));
         }
     }
 
     /** How much has been applied so far, of the snapshot and of the stream. */
-    public synchronized long applied() {
-        return applied + snapshotBytes;
+    public synchronized long progressCounter() {
+        return appliedOffset + snapshotBytes;
     }
 
-    void ended(RuntimeException why) {
-        events.send(listener -> listener.ended(shard, why));
+    void onFatalFailure(RuntimeException reason) {
+        events.notifyListener(listener -> listener.ended(shard, reason));
     }
 
     /** Starts the lag of a live copy if the source's primary has written more than the target holds. */
-    public synchronized void sourceHasWritten(long offset) {
-        if (awaited != null && (awaited.end() <= applied || offset < awaited.end())) {
-            awaited = null; // it has been applied, or a failover has taken it back
+    public synchronized void onSourceOffset(long offset) {
+        if (pendingSourceOffset != null
+                && (pendingSourceOffset.endOffset() <= appliedOffset || offset < pendingSourceOffset.endOffset())) {
+            pendingSourceOffset = null; // it has been applied, or a failover has taken it back
         }
-        if (awaited == null && phase == SyncProgress.Phase.LIVE && offset > applied) {
-            awaited = new Sample(clock.getAsLong(), offset);
+        if (pendingSourceOffset == null && phase == SyncProgress.Phase.LIVE && offset > appliedOffset) {
+            pendingSourceOffset = new Sample(nanoClock.getAsLong(), offset);
         }
     }
 
-    public SyncProgress.Lane now() {
-        return now(0, phase -> "", "");
+    public SyncProgress.Lane toLane() {
+        return toLane(0, phase -> "", "");
     }
 
     /**
-     * @param sourceOffset how far the source's primary has written; 0 if that is not known. It counts only for a live copy.
-     * @param otherTrouble what else stalls the copy in a phase; shown unless the copy has reported a trouble itself
-     * @param delay why a copy that is catching up is not live yet; shown unless something stalls it
+     * @param sourceOffset the offset of the source's primary; 0 if unknown. Used only for a live copy
+     * @param externalProblem what else stalls the copy in a phase; shown unless the copy has reported a problem itself
+     * @param delayReason why a copy that is catching up is not live yet; shown unless it is stalled
      */
-    public synchronized SyncProgress.Lane now(
-            long sourceOffset, Function<SyncProgress.Phase, String> otherTrouble, String delay) {
-        String stalls = trouble.isEmpty() ? otherTrouble.apply(phase) : trouble;
-        boolean isOnlyDelayed = stalls.isEmpty() && phase == SyncProgress.Phase.CATCH_UP && !delay.isEmpty();
-        long end = phase == SyncProgress.Phase.LIVE ? Math.max(written, sourceOffset) : written;
-        long lag = switch (phase) {
+    public synchronized SyncProgress.Lane toLane(
+            long sourceOffset, Function<SyncProgress.Phase, String> externalProblem, String delayReason) {
+        String stallReason = problem.isEmpty() ? externalProblem.apply(phase) : problem;
+        boolean isOnlyDelayed = stallReason.isEmpty() && phase == SyncProgress.Phase.CATCH_UP && !delayReason.isEmpty();
+        long endOffset = phase == SyncProgress.Phase.LIVE ? Math.max(writtenOffset, sourceOffset) : writtenOffset;
+        long currentLagMillis = switch (phase) {
             case CONNECTING, FULL_COPY -> lagMillis;
             case CATCH_UP, LIVE ->
                 Math.max(
-                        behindSince == null ? 0 : millisSince(behindSince),
-                        awaited == null || awaited.end() <= applied ? 0 : millisSince(awaited.at()));
+                        behindSinceNanos == null ? 0 : millisSince(behindSinceNanos),
+                        pendingSourceOffset == null || pendingSourceOffset.endOffset() <= appliedOffset
+                                ? 0
+                                : millisSince(pendingSourceOffset.timeNanos()));
         };
         return new SyncProgress.Lane(
                 shard,
@@ -217,15 +233,15 @@ public final class ShardProgress {
                 snapshotBytes,
                 snapshotTotal,
                 keys,
-                applied,
-                end,
+                appliedOffset,
+                endOffset,
                 units,
-                lag,
-                isOnlyDelayed ? delay : stalls,
+                currentLagMillis,
+                isOnlyDelayed ? delayReason : stallReason,
                 isOnlyDelayed);
     }
 
     private long millisSince(long nanos) {
-        return (clock.getAsLong() - nanos) / MILLI;
+        return (nanoClock.getAsLong() - nanos) / NANOS_PER_MILLI;
     }
 }

@@ -14,18 +14,18 @@ public interface SourceCopier extends AutoCloseable {
     /**
      * Returns a test that one thread may poll: whether the target has caught up with what the source was last seen to have written.
      *
-     * @param bound how long the caller will poll
+     * @param timeout how long the caller will poll
      */
-    BooleanSupplier inStep(Duration bound);
+    BooleanSupplier inSyncCondition(Duration timeout);
 
     /** Counts the failures so far. An unchanged count proves that none happened in between. */
-    long setbacks();
+    long transientFailureCount();
 
     /** The number under which the target stores the record of a shard; -1 if the shard is not being copied. */
-    int numberOf(String shard);
+    int shardNumberOf(String shard);
 
     /** @throws RuntimeException the failure that has ended the copy, if one has */
-    void throwFailure();
+    void throwIfFailed();
 
     /** Stops the copy after the transactions in flight. */
     @Override

@@ -1,6 +1,4 @@
-/**
- * What the copy by PSYNC and the copy key by key share: their threads, their progress, and their events.
- */
+/** Threads, progress tracking and events, shared by both copy methods: PSYNC and key by key. */
 @NullMarked
 package dev.lockstep.sync.internal.copier;
 

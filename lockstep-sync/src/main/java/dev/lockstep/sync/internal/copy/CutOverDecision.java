@@ -2,29 +2,29 @@ package dev.lockstep.sync.internal.copy;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
-import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
+import dev.lockstep.sync.internal.copy.SourcePause.PrimaryPosition;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides what a cut-over does next: pure functions, one for the end of each step. Each calls the cut-over off with a
- * {@link SyncException} that says why, and in which state that leaves both sides.
+ * The state machine of a cut-over, which stops the source's writes, verifies the target and ends the copy. Each pure function picks the
+ * step that follows another, or aborts with a {@link SyncException} that gives the reason and the state of both sides.
  */
 final class CutOverDecision {
 
-    /* Every write that the source acknowledged is at or below the offsets that were read after the pause began. So a target that
-     * has reached them holds everything. The proof checks that before anything is removed.
+    /* Every write that the source acknowledged is at or below the offsets read after the pause began. So a target that has reached them has
+     * everything. The comparison checks that before anything is removed.
      *
-     * An early comparison relies on the stream to name every change. A setback of the copy, or a new history of the source, may leave
-     * a gap in that. So either one voids what was compared before.
+     * An early comparison (one that runs while writes continue) relies on the stream to report every change. A transient failure of the
+     * copy, or a new replication ID at the source, may leave a gap, so either invalidates it.
      *
-     * If the operator stops the writers, nothing holds a write back. Each step until the end of the copy then returns to AWAIT_STOP
-     * after a write. */
+     * If the operator stops the writers instead of a pause, nothing blocks a write. Until the copy ends, any write then leads back to
+     * AWAIT_STOP. */
 
-    private static final int COMPARISONS = 3;
-    private static final Duration LONGEST_WAIT = Duration.ofSeconds(30);
+    private static final int MAX_COMPARISON_ATTEMPTS = 3;
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(30);
 
     /** In their usual order. */
     enum Step {
@@ -46,18 +46,25 @@ final class CutOverDecision {
         REPORT_UNEQUAL
     }
 
-    /** The count of setbacks and the replication id of each shard. Neither may change once an early comparison has begun. */
-    record Baseline(long setbacks, Map<String, String> histories) {
+    /**
+     * The copy's count of transient failures, and the replication ID of each shard. Neither may change once an early comparison has begun.
+     */
+    record Baseline(long failureCount, Map<String, String> replicationIds) {
 
-        boolean isHistoryOf(List<PausedAt> positions) {
-            return positions.stream().allMatch(at -> at.history().equals(histories.get(at.shard())));
+        boolean matchesReplicationIds(List<PrimaryPosition> positions) {
+            return positions.stream()
+                    .allMatch(position -> position.replicationId().equals(replicationIds.get(position.shard())));
         }
 
-        /** Another process's position. Each process names a shard after the primary that it saw first, so only the history tells. */
-        PausedAt underOwnName(PausedAt at) {
-            return histories.entrySet().stream()
-                    .filter(shard -> shard.getValue().equals(at.history()))
-                    .map(shard -> new PausedAt(shard.getKey(), at.node(), at.history(), at.offset()))
+        /**
+         * Translates another process's position. Each process names a shard after the first primary it saw, so shards are matched by
+         * replication ID.
+         */
+        PrimaryPosition withLocalShardName(PrimaryPosition position) {
+            return replicationIds.entrySet().stream()
+                    .filter(shard -> shard.getValue().equals(position.replicationId()))
+                    .map(shard -> new PrimaryPosition(
+                            shard.getKey(), position.node(), position.replicationId(), position.offset()))
                     .findFirst()
                     .orElseThrow(CutOverDecision::primaryReplaced);
         }
@@ -67,31 +74,33 @@ final class CutOverDecision {
 
     /**
      * @param attempt counts the early comparisons from 1
-     * @param lostTrack why the comparison no longer knows which keys have changed; null if it does
+     * @param invalidationReason why the comparison no longer knows which keys have changed; null if it does
      */
-    static Step afterEarlyComparison(WriteStop stop, int attempt, boolean mayBeEqual, @Nullable String lostTrack) {
+    static Step afterEarlyComparison(
+            WriteStopMode stopMode, int attempt, boolean mayBeEqual, @Nullable String invalidationReason) {
         if (!mayBeEqual) {
             return Step.REPORT_UNEQUAL;
         }
-        if (lostTrack == null) {
-            return endOfWrites(stop);
+        if (invalidationReason == null) {
+            return stepToStopWrites(stopMode);
         }
-        if (attempt == COMPARISONS) {
-            throw new SyncException("The comparison began " + COMPARISONS + " times, and each time lost track of"
-                    + " the keys that changed; last because " + lostTrack
-                    + ". No write was paused, and the copy is"
-                    + " unchanged. Try again, or add --compare-paused to compare everything while writes are paused");
+        if (attempt == MAX_COMPARISON_ATTEMPTS) {
+            throw new SyncException(
+                    "The comparison began " + MAX_COMPARISON_ATTEMPTS + " times, and each time lost track of"
+                            + " the keys that changed; last because " + invalidationReason
+                            + ". No write was paused, and the copy is"
+                            + " unchanged. Try again, or add --compare-paused to compare everything while writes are paused");
         }
         return Step.COMPARE_EARLY;
     }
 
-    static Step endOfWrites(WriteStop stop) {
-        return stop == WriteStop.ASK ? Step.AWAIT_STOP : Step.PAUSE;
+    static Step stepToStopWrites(WriteStopMode stopMode) {
+        return stopMode == WriteStopMode.ASK ? Step.AWAIT_STOP : Step.PAUSE;
     }
 
-    /** @param since the baseline of the early comparison; null if there was none */
-    static Step afterPause(@Nullable Baseline since, List<PausedAt> positions) {
-        if (since != null && !since.isHistoryOf(positions)) {
+    /** @param baseline the baseline of the early comparison; null if there was none */
+    static Step afterPause(@Nullable Baseline baseline, List<PrimaryPosition> positions) {
+        if (baseline != null && !baseline.matchesReplicationIds(positions)) {
             throw primaryReplaced();
         }
         return Step.APPLY_THE_REST;
@@ -102,11 +111,11 @@ final class CutOverDecision {
                 + " takes writes again, and the copy is unchanged; start the cut-over again");
     }
 
-    /** What a copy by PSYNC lacks of the paused primaries' streams, as text for the user; null if nothing. */
-    static @Nullable String lacking(List<PausedAt> positions, List<SyncProgress.Lane> progress) {
-        for (PausedAt paused : positions) {
+    /** Describes what a PSYNC copy has yet to apply to reach these positions; null if it has caught up. */
+    static @Nullable String describeBacklog(List<PrimaryPosition> positions, List<SyncProgress.Lane> progress) {
+        for (PrimaryPosition paused : positions) {
             SyncProgress.Lane copy = progress.stream()
-                    .filter(each -> each.shard().equals(paused.shard()))
+                    .filter(lane -> lane.shard().equals(paused.shard()))
                     .findFirst()
                     .orElse(null);
             if (copy == null || copy.phase() != SyncProgress.Phase.LIVE) {
@@ -124,12 +133,12 @@ final class CutOverDecision {
      * @param step {@link Step#APPLY_THE_REST} or {@link Step#APPLY_THE_PINGS}; returned again while the wait goes on
      * @param pauses false if the user has stopped the writes; no client waits for the cut-over then, so it has no time limit
      */
-    static Step whileApplying(Step step, @Nullable String lacking, boolean pauses, Duration waited) {
-        if (lacking == null) {
+    static Step whileApplying(Step step, @Nullable String backlog, boolean pauses, Duration waited) {
+        if (backlog == null) {
             return step == Step.APPLY_THE_REST ? Step.COMPARE : Step.END_COPY;
         }
-        if (pauses && waited.compareTo(LONGEST_WAIT) > 0) {
-            throw new SyncException(lacking + " " + LONGEST_WAIT.toSeconds()
+        if (pauses && waited.compareTo(CATCH_UP_TIMEOUT) > 0) {
+            throw new SyncException(backlog + " " + CATCH_UP_TIMEOUT.toSeconds()
                     + " s after writes were paused. The source takes writes again, and the copy is"
                     + " unchanged; try again when it lags less");
         }
@@ -137,12 +146,13 @@ final class CutOverDecision {
     }
 
     /**
-     * @param writtenTo a primary that has run a write since the user stopped the writes; null if none has
-     * @param hindered whether the copy has had a setback since the comparison began. Its progress does not show a lost target.
+     * @param writtenPrimary a primary that has run a write since the user stopped the writers; null if none has
+     * @param hadFailure whether the copy had a transient failure since the comparison began. Its progress alone would not reveal a lost
+     *     target.
      */
-    static Step afterComparison(boolean equal, @Nullable String writtenTo, boolean hindered) {
-        requireNoWrite(writtenTo);
-        requireNoSetback(hindered);
+    static Step afterComparison(boolean equal, @Nullable String writtenPrimary, boolean hadFailure) {
+        requireNoWrite(writtenPrimary);
+        requireNoFailure(hadFailure);
         return equal ? Step.APPLY_THE_PINGS : Step.REPORT_UNEQUAL;
     }
 
@@ -151,45 +161,47 @@ final class CutOverDecision {
      *
      * @param quiet whether the source is known to have taken no write since the rest began to be applied
      */
-    static Step afterComparisonInQuiet(boolean equal, boolean quiet, boolean hindered) {
-        return quiet && !hindered ? afterComparison(equal, null, false) : Step.AWAIT_STOP;
+    static Step afterUnpausedComparison(boolean equal, boolean quiet, boolean hadFailure) {
+        return quiet && !hadFailure ? afterComparison(equal, null, false) : Step.AWAIT_STOP;
     }
 
-    static Step afterEndOfCopy(WriteStop stop, @Nullable String lacking, @Nullable String writtenTo, boolean hindered) {
-        requireNoSetback(hindered);
-        if (lacking != null) {
+    static Step afterEndOfCopy(
+            WriteStopMode stopMode, @Nullable String backlog, @Nullable String writtenPrimary, boolean hadFailure) {
+        requireNoFailure(hadFailure);
+        if (backlog != null) {
             throw new SyncException(
                     "The copy ended before the cut-over was done. The source takes writes again; start it again");
         }
-        if (stop == WriteStop.ASK && writtenTo != null) {
-            throw new SyncException("A client has written to " + writtenTo + " of the source just as the copy ended;"
-                    + " expected that all writers had stopped. Do not switch to the target. Start the copy again, and"
-                    + " then the cut-over");
+        if (stopMode == WriteStopMode.ASK && writtenPrimary != null) {
+            throw new SyncException(
+                    "A client has written to " + writtenPrimary + " of the source just as the copy ended;"
+                            + " expected that all writers had stopped. Do not switch to the target. Start the copy again, and"
+                            + " then the cut-over");
         }
-        requireNoWrite(writtenTo);
+        requireNoWrite(writtenPrimary);
         return Step.HAND_OVER;
     }
 
-    /** @param writtenTo a primary that has run a write since the copy ended; null if none has */
-    static void afterHandOverInQuiet(@Nullable String writtenTo) {
-        if (writtenTo != null) {
+    /** @param writtenPrimary a primary that has run a write since the copy ended; null if none has */
+    static void afterUnpausedHandOver(@Nullable String writtenPrimary) {
+        if (writtenPrimary != null) {
             throw new SyncException(
-                    "A client has written to " + writtenTo + " of the source while the target was handed"
+                    "A client has written to " + writtenPrimary + " of the source while the target was handed"
                             + " over; expected that all writers had stopped. The target lacks that write, and is not a copy any"
                             + " more. Do not switch to it. Stop that client, and copy again");
         }
     }
 
-    private static void requireNoWrite(@Nullable String writtenTo) {
-        if (writtenTo != null) {
-            throw new SyncException("A client has written to " + writtenTo + " of the source during the cut-over;"
+    private static void requireNoWrite(@Nullable String writtenPrimary) {
+        if (writtenPrimary != null) {
+            throw new SyncException("A client has written to " + writtenPrimary + " of the source during the cut-over;"
                     + " expected no write (--writes-stopped). The copy is unchanged. Stop all writers, and start"
                     + " the cut-over again");
         }
     }
 
-    private static void requireNoSetback(boolean hindered) {
-        if (hindered) {
+    private static void requireNoFailure(boolean hadFailure) {
+        if (hadFailure) {
             throw new SyncException(
                     "The target was lost for a moment while it was compared, or something else hindered the"
                             + " copy; expected that nothing did. The source takes writes again; see that the servers of the target"

@@ -5,24 +5,24 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 
-/** Says in one line what a copy lacks, for a user who waits for its cut-over. */
+/** Formats a one-line status of a copy, for a user whose cut-over is waiting for it to catch up. */
 final class CutOverProgress {
 
     private CutOverProgress() {}
 
     /** Names the shard that is furthest behind. */
-    static String of(List<SyncProgress.Lane> shards) {
+    static String describe(List<SyncProgress.Lane> shards) {
         return shards.stream()
                 .min(Comparator.comparing(
                                 (SyncProgress.Lane shard) -> shard.trouble().isEmpty())
                         .thenComparing(SyncProgress.Lane::phase)
                         .thenComparing(SyncProgress.Lane::lagMillis, Comparator.reverseOrder()))
-                .map(shard -> "shard " + shard.shard() + " " + state(shard)
+                .map(shard -> "shard " + shard.shard() + " " + describeState(shard)
                         + (shard.trouble().isEmpty() ? "" : ": " + shard.trouble()))
                 .orElse("the copy is connecting");
     }
 
-    private static String state(SyncProgress.Lane shard) {
+    private static String describeState(SyncProgress.Lane shard) {
         return switch (shard.phase()) {
             case CONNECTING -> "is connecting";
             case FULL_COPY -> String.format(Locale.ROOT, "has copied %,d keys of its full copy", shard.keys());

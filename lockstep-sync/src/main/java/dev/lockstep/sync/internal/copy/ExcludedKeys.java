@@ -1,37 +1,37 @@
 package dev.lockstep.sync.internal.copy;
 
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.KeyWalk;
-import dev.lockstep.sync.internal.sink.Sweep;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.TargetSweep;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Releases the keys that a copy has written to the target and now excludes. Confined to one thread. */
-final class ExcludedKeys implements KeyWalk.Step {
-    /* They stay in the target: a mistyped pattern must not delete a standby's data. But nothing would ever take the grace off their
-     * expiry times, so that happens here. */
+/** Handles target keys that a copy wrote earlier and that a new {@code --exclude} pattern no longer selects. Confined to one thread. */
+final class ExcludedKeys implements TargetKeyScan.PageHandler {
+    /* They stay in the target, since a mistyped pattern must not delete a standby's data. But the copy may have extended their expiry times
+     * while it lagged, and nothing else would undo that. */
 
-    private final Selection selectionNow;
+    private final KeySelection currentSelection;
     private long count;
     private @Nullable DatabaseKey example;
 
-    private ExcludedKeys(Selection selectionNow) {
-        this.selectionNow = selectionNow;
+    private ExcludedKeys(KeySelection currentSelection) {
+        this.currentSelection = currentSelection;
     }
 
-    /** Restores their true expiry times, and warns if there are such keys. */
-    static void release(TargetNodes primaries, Selection before, CopyContext context)
+    /** Restores the original expiry times of such keys, and warns if there are any. */
+    static void release(TargetNodes primaries, KeySelection previousSelection, CopyContext context)
             throws RetryLaterException, InterruptedException {
         ExcludedKeys keys = new ExcludedKeys(context.selection());
-        KeyWalk.of(primaries, SlotSets.all(), before, keys).run();
+        TargetKeyScan.of(primaries, SlotSets.all(), previousSelection, keys).run();
         if (keys.example != null) {
-            context.leftOut()
+            context.warnings()
                     .accept("The new --exclude covers " + keys.count + " of the keys that the target has, such as the "
                             + keys.example + ". Sync no longer changes or removes them. Delete them there if the"
                             + " application must not see their old values");
@@ -39,14 +39,15 @@ final class ExcludedKeys implements KeyWalk.Step {
     }
 
     @Override
-    public void take(TargetNode primary, int database, List<byte[]> page)
+    public void onPage(TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
-        List<byte[]> excluded =
-                page.stream().filter(key -> !selectionNow.takes(database, key)).toList();
+        List<byte[]> excluded = page.stream()
+                .filter(key -> !currentSelection.selects(database, key))
+                .toList();
         if (example == null && !excluded.isEmpty()) {
             example = DatabaseKey.of(database, excluded.get(0));
         }
         count += excluded.size();
-        Sweep.trueTimes(primary, excluded);
+        TargetSweep.removeGrace(primary, excluded);
     }
 }

@@ -4,7 +4,7 @@ import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
-import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
+import dev.lockstep.sync.internal.copy.SourcePause.PrimaryPosition;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
@@ -14,128 +14,136 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** A member's part in a cut-over that member 0 leads: it does what each {@link Call} asks for. Confined to one thread. */
-final class MemberCutOver implements Ending {
+/**
+ * The follower's side of a cut-over in a copy shared by several processes (members). On each {@link MemberInstruction} from the leader, it
+ * catches up, compares its own slots of source and target, or stops copying, and then acknowledges. Confined to one thread.
+ */
+final class MemberCutOver implements CutOverTask {
 
     private static final long POLL_MILLIS = 2;
 
     private final RunningCopy copy;
     private final CopyContext context;
-    private final ShareComparison share;
-    private final HandOver handOver;
-    private final WriteStop stop;
-    private final Consumer<String> steps;
-    private final OrderReceiver.Leader leader;
-    private final Supplier<@Nullable VerifyResult> found;
+    private final CutOverComparison comparison;
+    private final TargetHandOver handOver;
+    private final WriteStopMode stopMode;
+    private final Consumer<String> progress;
+    private final CutOverRequestReceiver.Leader leader;
+    private final Supplier<@Nullable VerifyResult> latestResult;
 
-    /** @param found what the comparison has reported last */
     MemberCutOver(
             RunningCopy copy,
-            HandOver handOver,
-            WriteStop stop,
+            TargetHandOver handOver,
+            WriteStopMode stopMode,
             Proof proof,
-            Consumer<String> steps,
-            OrderReceiver.Leader leader,
-            Supplier<@Nullable VerifyResult> found) {
+            Consumer<String> progress,
+            CutOverRequestReceiver.Leader leader,
+            Supplier<@Nullable VerifyResult> latestResult) {
         this.copy = copy;
         this.context = copy.context();
-        this.share = new ShareComparison(copy, stop, proof, steps);
-        this.steps = steps;
+        this.comparison = new CutOverComparison(copy, stopMode, proof, progress);
+        this.progress = progress;
         this.handOver = handOver;
-        this.stop = stop;
+        this.stopMode = stopMode;
         this.leader = leader;
-        this.found = found;
+        this.latestResult = latestResult;
     }
 
-    /** Returns only if the cut-over is done. Member 0 ends any other by withdrawing its order, which interrupts this thread. */
+    /** Returns only on success. The leader ends a failed cut-over by cancelling its request, which interrupts this thread. */
     @Override
     public CutOver run() throws InterruptedException {
-        copy.awaitInStep(steps);
-        CutOver end = null;
-        while (end == null) {
-            if (getReady()) {
-                end = answerCalls();
+        copy.awaitInSync(progress);
+        CutOver result = null;
+        while (result == null) {
+            if (prepare()) {
+                result = followInstructions();
             }
         }
-        return end;
+        return result;
     }
 
     /** Returns false if the comparison must begin again. */
-    private boolean getReady() throws InterruptedException {
-        boolean isEarly = share.compareEarly();
+    private boolean prepare() throws InterruptedException {
+        boolean isEarly = comparison.compareEarly();
         handOver.connect();
-        Step next = isEarly ? share.narrow() : Step.PAUSE;
+        Step next = isEarly ? comparison.converge() : Step.PAUSE;
         if (next == Step.REPORT_UNEQUAL) {
-            leader.answer(new Call.Answer(0, found.get()));
+            leader.acknowledge(new MemberInstruction.Ack(0, latestResult.get()));
+            // Wait for the leader to cancel the request.
             Thread.sleep(Long.MAX_VALUE);
         }
         return next != Step.COMPARE_EARLY;
     }
 
     /** Null if the comparison must begin again. */
-    private @Nullable CutOver answerCalls() throws InterruptedException {
-        long answered = 0;
-        leader.answer(new Call.Answer(0, null));
-        long keepUpAt = context.now();
+    private @Nullable CutOver followInstructions() throws InterruptedException {
+        long ackedSequence = 0;
+        leader.acknowledge(new MemberInstruction.Ack(0, null));
+        long nextRefreshNanos = context.nowNanos();
         while (true) {
-            Call call = leader.latestCall();
-            if (call.kind() == Call.Kind.STOP) {
-                return stopCopy(call, answered);
+            MemberInstruction instruction = leader.latestInstruction();
+            if (instruction.kind() == MemberInstruction.Kind.STOP) {
+                return stopCopy(instruction, ackedSequence);
             }
-            String lostTrack = share.lostTrack();
-            if (lostTrack != null && call.kind() == Call.Kind.COMPARE && stop == WriteStop.PAUSE) {
-                throw new SyncException("The comparison is void, because " + lostTrack + ". Give the order again");
+            String invalidationReason = comparison.invalidationReason();
+            if (invalidationReason != null
+                    && instruction.kind() == MemberInstruction.Kind.COMPARE
+                    && stopMode == WriteStopMode.PAUSE) {
+                throw new SyncException(
+                        "The comparison is void, because " + invalidationReason + ". Give the order again");
             }
-            if (lostTrack != null) {
-                leader.answer(null);
-                share.afterEarlyComparison(true, lostTrack);
+            if (invalidationReason != null) {
+                leader.acknowledge(null);
+                comparison.afterEarlyComparison(true, invalidationReason);
                 return null;
             }
-            if (call.number() > answered && compare(call)) {
-                answered = call.number();
-                leader.answer(new Call.Answer(answered, found.get()));
-            } else if ((answered == 0 || stop != WriteStop.PAUSE) && context.now() - keepUpAt >= 0) {
-                share.keepUp();
-                keepUpAt = context.now() + OtherMembers.KEEP_UP_EVERY.toNanos();
+            if (instruction.sequence() > ackedSequence && compare(instruction)) {
+                ackedSequence = instruction.sequence();
+                leader.acknowledge(new MemberInstruction.Ack(ackedSequence, latestResult.get()));
+            } else if ((ackedSequence == 0 || stopMode != WriteStopMode.PAUSE)
+                    && context.nowNanos() - nextRefreshNanos >= 0) {
+                comparison.refresh();
+                nextRefreshNanos = context.nowNanos() + CutOverFollowers.REFRESH_INTERVAL.toNanos();
             }
             Thread.sleep(POLL_MILLIS);
         }
     }
 
-    /** Returns false if there is no verdict: a later call has come, or the comparison is void. */
-    private boolean compare(Call call) throws InterruptedException {
-        List<PausedAt> positions = share.underOwnNames(call.positions());
-        CutOverDecision.afterPause(share.baseline(), positions);
-        share.askForTheRest();
-        if (!reach(call, positions)) {
+    /** Returns false if there is no verdict: a newer instruction has arrived, or the comparison was invalidated. */
+    private boolean compare(MemberInstruction instruction) throws InterruptedException {
+        List<PrimaryPosition> positions = comparison.withLocalShardNames(instruction.positions());
+        CutOverDecision.afterPause(comparison.baseline(), positions);
+        comparison.requestCatchUp();
+        if (!awaitCatchUp(instruction, positions)) {
             return false;
         }
         handOver.awaitReplicas();
         try {
-            share.holds();
+            comparison.compareRemaining();
         } catch (SyncException e) {
-            if (share.lostTrack() == null) {
+            if (comparison.invalidationReason() == null) {
                 throw e;
             }
         }
-        if (share.lostTrack() != null) {
+        if (comparison.invalidationReason() != null) {
             return false;
         }
-        CutOverDecision.afterComparison(true, null, share.isHindered());
-        share.report();
+        CutOverDecision.afterComparison(true, null, comparison.hadCopyFailure());
+        comparison.publishResult();
         return true;
     }
 
-    /** Returns false if a later call has come. */
-    private boolean reach(Call call, List<PausedAt> positions) throws InterruptedException {
-        long since = context.now();
-        while (leader.latestCall().number() == call.number()) {
-            copy.throwFailure();
+    /** Returns false if a newer instruction has arrived. */
+    private boolean awaitCatchUp(MemberInstruction instruction, List<PrimaryPosition> positions)
+            throws InterruptedException {
+        long startNanos = context.nowNanos();
+        while (leader.latestInstruction().sequence() == instruction.sequence()) {
+            copy.throwIfFailed();
             Step next = CutOverDecision.whileApplying(
                     Step.APPLY_THE_REST,
-                    share.lacking(positions),
-                    stop == WriteStop.PAUSE,
-                    Duration.ofNanos(context.now() - since));
+                    comparison.describeBacklog(positions),
+                    stopMode == WriteStopMode.PAUSE,
+                    Duration.ofNanos(context.nowNanos() - startNanos));
             if (next != Step.APPLY_THE_REST) {
                 return true;
             }
@@ -144,30 +152,31 @@ final class MemberCutOver implements Ending {
         return false;
     }
 
-    private CutOver stopCopy(Call call, long answered) throws InterruptedException {
-        List<PausedAt> positions = share.underOwnNames(call.positions());
-        reach(call, positions);
-        if (answered != call.number() - 1 || share.lostTrack() != null) {
+    private CutOver stopCopy(MemberInstruction instruction, long ackedSequence) throws InterruptedException {
+        List<PrimaryPosition> positions = comparison.withLocalShardNames(instruction.positions());
+        awaitCatchUp(instruction, positions);
+        if (ackedSequence != instruction.sequence() - 1 || comparison.invalidationReason() != null) {
             throw new SyncException("A failure has made the comparison void. Give the order again");
         }
-        MovedAddress.requireNone(copy.source(), "source");
-        MovedAddress.requireNone(context.target(), "target");
+        AddressMoveGuard.requireNotMoved(copy.source(), "source");
+        AddressMoveGuard.requireNotMoved(context.target(), "target");
         copy.stopCopier();
-        copy.throwFailure();
-        CutOverDecision.afterEndOfCopy(stop, share.lacking(positions), null, share.isHindered());
-        handOver.requireNothingLost(share.shardNumbers(positions));
-        copy.expectEndOfLease();
-        leader.answer(new Call.Answer(call.number(), found.get()));
-        while (leader.latestCall().kind() != Call.Kind.DONE) {
+        copy.throwIfFailed();
+        CutOverDecision.afterEndOfCopy(
+                stopMode, comparison.describeBacklog(positions), null, comparison.hadCopyFailure());
+        handOver.requireNothingLost(comparison.shardNumbers(positions));
+        copy.expectLeaseRemoval();
+        leader.acknowledge(new MemberInstruction.Ack(instruction.sequence(), latestResult.get()));
+        while (leader.latestInstruction().kind() != MemberInstruction.Kind.DONE) {
             Thread.sleep(POLL_MILLIS);
         }
-        return Objects.requireNonNull(leader.latestCall().end());
+        return Objects.requireNonNull(leader.latestInstruction().result());
     }
 
     @Override
     public void close() {
         try (handOver) {
-            share.close();
+            comparison.close();
         }
     }
 }

@@ -9,7 +9,13 @@ import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.copier.IdleCopier;
 import dev.lockstep.sync.internal.copier.SourceCopier;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.keywise.KeywiseCopier;
+import dev.lockstep.sync.internal.preflight.CheckRetrier;
+import dev.lockstep.sync.internal.preflight.CopyMethod;
+import dev.lockstep.sync.internal.psync.PsyncCopier;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyLiveness;
 import dev.lockstep.sync.internal.sink.CopyOptions;
@@ -18,13 +24,7 @@ import dev.lockstep.sync.internal.sink.LeaseKeeper;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.sync.internal.preflight.CopyWay;
-import dev.lockstep.sync.internal.preflight.Waiting;
-import dev.lockstep.sync.internal.psync.PsyncCopier;
-import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
@@ -44,22 +44,26 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A copy from its checks to its end: it opens both sides, takes the target's lease, and starts the copier. Thread-safe. */
+/**
+ * The implementation behind {@code Sync}. It connects to source and target, acquires the lease that keeps other writers out, starts the
+ * copier, and runs the cut-over that hands the target to the application. It may be one of several processes (members) that share a copy.
+ * Thread-safe.
+ */
 public final class RunningCopy implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(RunningCopy.class);
     private static final long POLL_MILLIS = 20;
-    static final Duration REPORT_EVERY = Duration.ofSeconds(5);
+    static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
 
     /** A copy that runs on for longer after it has caught up is a standby. */
-    private static final Duration FINISH_WITHIN = Duration.ofMinutes(10);
+    private static final Duration FINISH_WINDOW = Duration.ofMinutes(10);
 
     private final ServerAccess source;
     private final AbandonmentWatcher abandonment;
     private final CopyContext context;
-    private final LeaseKeeper keeper;
+    private final LeaseKeeper leaseKeeper;
     private final CopyEvents events;
-    private final CopyWay way;
+    private final CopyMethod way;
     private volatile SourceCopier copier;
 
     /** Closes what the constructor opened, last first. */
@@ -70,23 +74,27 @@ public final class RunningCopy implements AutoCloseable {
     private volatile @Nullable List<SyncProgress.Lane> lastProgress;
 
     /** Why a failed cut-over has ended the copy; null if none has. */
-    private volatile @Nullable String endedBecause;
+    private volatile @Nullable String endReason;
 
-    private volatile boolean expectsEndOfLease;
+    private volatile boolean expectsLeaseRemoval;
     private volatile boolean finished;
-    private volatile long inStepAt;
-    private volatile @Nullable OrderReceiver orders;
+    private volatile long lastInSyncNanos;
+    private volatile @Nullable CutOverRequestReceiver requestReceiver;
 
     /**
-     * @param clock monotonic nanoseconds
-     * @param wallClock milliseconds since 1970
+     * @param nanoClock monotonic nanoseconds
+     * @param wallClockMillis milliseconds since 1970
      */
     public static RunningCopy start(
-            Deployment source, Deployment target, CopyOptions options, LongSupplier clock, LongSupplier wallClock)
+            Deployment source,
+            Deployment target,
+            CopyOptions options,
+            LongSupplier nanoClock,
+            LongSupplier wallClockMillis)
             throws InterruptedException {
         Deque<Runnable> closers = new ConcurrentLinkedDeque<>();
         try {
-            return new RunningCopy(source, target, options, clock, wallClock, closers);
+            return new RunningCopy(source, target, options, nanoClock, wallClockMillis, closers);
         } catch (InterruptedException | RuntimeException e) {
             runAll(closers.iterator());
             throw e;
@@ -94,33 +102,41 @@ public final class RunningCopy implements AutoCloseable {
     }
 
     private RunningCopy(
-            Deployment from,
-            Deployment to,
+            Deployment sourceDeployment,
+            Deployment targetDeployment,
             CopyOptions options,
-            LongSupplier clock,
-            LongSupplier wallClock,
+            LongSupplier nanoClock,
+            LongSupplier wallClockMillis,
             Deque<Runnable> closers)
             throws InterruptedException {
         this.closers = closers;
         LOG.debug("Connecting to the source and the target");
-        NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
-        this.source = opened(Waiting.open(from, threads, "source"), ServerAccess::close);
-        this.abandonment = opened(AbandonmentWatcher.start(source, "sync", clock), AbandonmentWatcher::close);
-        ServerAccess target = opened(Waiting.open(to, threads, "target"), ServerAccess::close);
+        NetworkThreads threads = closeOnShutdown(NetworkThreads.start(), NetworkThreads::close);
+        this.source = closeOnShutdown(CheckRetrier.open(sourceDeployment, threads, "source"), ServerAccess::close);
+        this.abandonment =
+                closeOnShutdown(AbandonmentWatcher.start(source, "sync", nanoClock), AbandonmentWatcher::close);
+        ServerAccess target =
+                closeOnShutdown(CheckRetrier.open(targetDeployment, threads, "target"), ServerAccess::close);
         this.events = new CopyEvents(options.listener);
         LOG.debug("Running the preflight checks, and acquiring the lease of the target");
-        CopyStart.Begun begun = new CopyStart(
+        CopyStartup.Result startup = new CopyStartup(
                         source,
                         target,
                         options,
                         events,
-                        chosen -> new CopyContext(target, from.toString(), chosen, events::leftOut, clock, wallClock))
-                .begin();
-        this.keeper = opened(begun.keeper(), LeaseKeeper::close);
-        this.context = begun.context();
-        this.way = begun.way();
+                        effectiveOptions -> new CopyContext(
+                                target,
+                                sourceDeployment.toString(),
+                                effectiveOptions,
+                                events::warnNotCopied,
+                                nanoClock,
+                                wallClockMillis))
+                .start();
+        this.leaseKeeper = closeOnShutdown(startup.leaseKeeper(), LeaseKeeper::close);
+        this.context = startup.context();
+        this.way = startup.way();
         closers.push(this::markIfFinished);
-        this.copier = startCopier(begun.stored());
+        this.copier = startCopier(startup.storedRecord());
     }
 
     private SourceCopier startCopier(CopyRecord stored) {
@@ -137,17 +153,19 @@ public final class RunningCopy implements AutoCloseable {
                     abandonment,
                     context,
                     events,
-                    detection -> events.keyByKey(way.warning(detection).toString()));
-            opened(keywise, SourceCopier::close).start();
+                    detection ->
+                            events.warnKeyByKey(way.keywiseWarning(detection).toString()));
+            closeOnShutdown(keywise, SourceCopier::close).start();
             return keywise;
         }
-        Optional.ofNullable(way.obstacle(context.own())).ifPresent(obstacle -> LOG.warn("{}", obstacle));
+        Optional.ofNullable(way.blockingFinding(context.metadataKeys()))
+                .ifPresent(obstacle -> LOG.warn("{}", obstacle));
         PsyncCopier psync = new PsyncCopier(source, abandonment, context, events);
-        opened(psync, SourceCopier::close).start(stored.shards());
+        closeOnShutdown(psync, SourceCopier::close).start(stored.shards());
         return psync;
     }
 
-    private <T> T opened(T resource, Consumer<? super T> close) {
+    private <T> T closeOnShutdown(T resource, Consumer<? super T> close) {
         closers.push(() -> close.accept(resource));
         return resource;
     }
@@ -160,8 +178,8 @@ public final class RunningCopy implements AutoCloseable {
         return context;
     }
 
-    LeaseKeeper keeper() {
-        return keeper;
+    LeaseKeeper leaseKeeper() {
+        return leaseKeeper;
     }
 
     SourceCopier copier() {
@@ -177,7 +195,7 @@ public final class RunningCopy implements AutoCloseable {
         return last != null
                 ? last
                 : copier.progress().stream()
-                        .map(lane -> SourceTrouble.addedTo(lane, source, abandonment))
+                        .map(lane -> SourceHealth.annotate(lane, source, abandonment))
                         .toList();
     }
 
@@ -187,16 +205,17 @@ public final class RunningCopy implements AutoCloseable {
     }
 
     /** For a member that has stopped its copier. Member 0 will remove its lease, which is no failure. */
-    void expectEndOfLease() {
-        expectsEndOfLease = true;
+    void expectLeaseRemoval() {
+        expectsLeaseRemoval = true;
     }
 
-    /** After a cut-over that has failed late. Returns false if the copy cannot go on in this process. */
+    /** Restarts the copier after a cut-over failed late. Returns false if the copy cannot continue in this process. */
     private boolean resumeCopier() {
-        Thread.interrupted(); // it has called the cut-over off, and the thread of an order ends anyway
+        Thread.interrupted(); // clear the interrupt that cancelled the cut-over; this thread ends anyway
         try (TargetNodes primaries = context.connect()) {
-            CopyRecord stored = new TargetStore(primaries).storedRecord();
-            if (stored.shards().isEmpty() && context.options().member.isOnly()) { // a member has checked its deal
+            CopyRecord stored = new TargetStore(primaries).readCopyRecord();
+            // a member has checked its slot assignment instead
+            if (stored.shards().isEmpty() && context.options().member.isOnly()) {
                 return false;
             }
             copier = startCopier(stored);
@@ -208,127 +227,141 @@ public final class RunningCopy implements AutoCloseable {
         }
     }
 
-    /** Returns false if the bound passed first. */
-    public boolean awaitInStep(Duration bound) throws InterruptedException {
-        BooleanSupplier inStep = copier.inStep(bound);
-        long until = context.now() + bound.toNanos();
-        while (abandonment.problem() != null || !inStep.getAsBoolean()) {
-            throwFailure();
-            if (context.now() - until > 0) {
+    /** Waits until the target has caught up. Returns false on timeout. */
+    public boolean awaitInSync(Duration timeout) throws InterruptedException {
+        BooleanSupplier inSync = copier.inSyncCondition(timeout);
+        long deadlineNanos = context.nowNanos() + timeout.toNanos();
+        while (abandonment.problem() != null || !inSync.getAsBoolean()) {
+            throwIfFailed();
+            if (context.nowNanos() - deadlineNanos > 0) {
                 return false;
             }
             Thread.sleep(POLL_MILLIS);
         }
-        inStepAt = context.now();
+        lastInSyncNanos = context.nowNanos();
         return true;
     }
 
     /** Waits without a time limit, and says every few seconds what the copy is doing. */
-    void awaitInStep(Consumer<String> steps) throws InterruptedException {
-        while (!awaitInStep(REPORT_EVERY)) {
+    void awaitInSync(Consumer<String> progressLines) throws InterruptedException {
+        while (!awaitInSync(REPORT_INTERVAL)) {
             if (abandonment.problem() != null) {
-                MovedAddress.requireNone(source, "source"); // waiting would not cure that
+                AddressMoveGuard.requireNotMoved(source, "source"); // waiting would not cure that
             }
-            steps.accept("Waiting until the target has caught up: " + CutOverProgress.of(progress()));
+            progressLines.accept("Waiting until the target has caught up: " + CutOverProgress.describe(progress()));
         }
     }
 
-    /** @param steps receives a line for the user at each step */
-    public CutOver cutOver(Duration hold, Proof proof, Consumer<String> steps) throws InterruptedException {
+    /** @param progressLines receives a line for the user at each step */
+    public CutOver cutOver(Duration hold, Proof proof, Consumer<String> progressLines) throws InterruptedException {
         if (!context.options().member.isOnly()) {
             throw new SyncException("Member " + context.options().member + " cannot cut over by itself. Let all members"
                     + " accept orders, and give them one with CutOverOrder or lockstep cut-over");
         }
-        WriteStop stop = context.options().writesStopped ? WriteStop.STOPPED : WriteStop.PAUSE;
-        Order.Terms terms = new Order.Terms(hold, stop == WriteStop.PAUSE, false, Duration.ZERO);
-        HandOver handOver = new HandOver(keeper, context, null);
+        WriteStopMode stopMode = context.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
+        CutOverRequest.Options cutOverOptions =
+                new CutOverRequest.Options(hold, stopMode == WriteStopMode.PAUSE, false, Duration.ZERO);
+        TargetHandOver handOver = new TargetHandOver(leaseKeeper, context, null);
         CutOverListener listener = new CutOverListener() {
             @Override
             public void step(String line) {
-                steps.accept(line);
+                progressLines.accept(line);
             }
         };
-        return end(
-                new CutOverRun(this, handOver, new OtherMembers(context, steps), terms, stop, proof, listener),
+        return runCutOver(
+                new CutOverCoordinator(
+                        this,
+                        handOver,
+                        new CutOverFollowers(context, progressLines),
+                        cutOverOptions,
+                        stopMode,
+                        proof,
+                        listener),
                 handOver);
     }
 
     /** Runs a cut-over. If that fails, the copy goes on if it can. */
-    CutOver end(Ending run, HandOver handOver) throws InterruptedException {
+    CutOver runCutOver(CutOverTask task, TargetHandOver handOver) throws InterruptedException {
         if (!isCuttingOver.compareAndSet(false, true)) {
             throw new SyncException("Another cut-over of this copy is under way, or done");
         }
         boolean done = false;
         try {
-            CutOver end = run.run();
-            done = end.done();
-            return end;
+            CutOver result = task.run();
+            done = result.done();
+            return result;
         } catch (OperatorNeededException e) {
-            throw e.forUser();
+            throw e.toApiException();
         } finally {
             if (done) {
-                closers.push(run::close);
+                closers.push(task::close);
             } else {
                 handOver.removeMark();
-                run.close();
-                context.ownership().membership().outliveDeal(false);
-                expectsEndOfLease = false;
-                if (lastProgress != null && !(handOver.isOrdered() && resumeCopier())) {
-                    endedBecause = "The cut-over had already stopped the copy when it failed. " + handOver.howToGoOn();
+                task.close();
+                context.lease().membership().setOutlivesAssignment(false);
+                expectsLeaseRemoval = false;
+                if (lastProgress != null && !(handOver.isRemotelyRequested() && resumeCopier())) {
+                    endReason =
+                            "The cut-over had already stopped the copy when it failed. " + handOver.recoveryAdvice();
                 }
                 isCuttingOver.set(false);
             }
         }
     }
 
-    /** @param proofs makes a live proof that hands its result to a consumer */
-    public synchronized void acceptOrders(Function<Consumer<VerifyResult>, Proof> proofs, CutOverListener listener) {
-        if (orders != null) {
+    /** @param proofFactory creates the comparison of source and target, which passes its result to the given consumer */
+    public synchronized void acceptCutOverRequests(
+            Function<Consumer<VerifyResult>, Proof> proofFactory, CutOverListener listener) {
+        if (requestReceiver != null) {
             throw new IllegalStateException("This copy accepts orders already");
         }
-        OrderReceiver receiver = new OrderReceiver(new OrderedCopy(this, proofs), context, listener);
-        orders = receiver;
+        CutOverRequestReceiver receiver =
+                new CutOverRequestReceiver(new CutOverRequestHandler(this, proofFactory), context, listener);
+        requestReceiver = receiver;
         receiver.start();
     }
 
-    /** Empty if the bound passed first. */
-    public Optional<OrderedCutOver> awaitOrderedCutOver(Duration bound) throws InterruptedException {
-        OrderReceiver receiver = orders;
+    /** Returns empty on timeout. */
+    public Optional<OrderedCutOver> awaitRequestedCutOver(Duration timeout) throws InterruptedException {
+        CutOverRequestReceiver receiver = requestReceiver;
         if (receiver == null) {
             throw new IllegalStateException("This copy accepts no orders; call acceptOrders first");
         }
-        long until = context.now() + bound.toNanos();
-        while (!receiver.done().isDone()) {
-            throwFailure();
-            if (context.now() - until > 0) {
+        long deadlineNanos = context.nowNanos() + timeout.toNanos();
+        while (!receiver.completion().isDone()) {
+            throwIfFailed();
+            if (context.nowNanos() - deadlineNanos > 0) {
                 return Optional.empty();
             }
             Thread.sleep(POLL_MILLIS);
         }
-        return Optional.of(receiver.done().join());
+        return Optional.of(receiver.completion().join());
     }
 
     /** @throws SyncException if the copy has ended */
-    public void throwFailure() {
+    public void throwIfFailed() {
         try {
-            if (!expectsEndOfLease) {
-                keeper.throwFailure();
+            if (!expectsLeaseRemoval) {
+                leaseKeeper.throwIfFailed();
             }
-            copier.throwFailure();
+            copier.throwIfFailed();
         } catch (OperatorNeededException e) {
-            throw e.forUser();
+            throw e.toApiException();
         }
-        String why = endedBecause;
-        if (why != null) {
-            throw new SyncException(why);
+        String reason = endReason;
+        if (reason != null) {
+            throw new SyncException(reason);
         }
     }
 
-    /** Closes a copy that was meant to end once it had caught up. Unless it has failed since, a backup of the target does not miss it. */
+    /**
+     * Closes a copy that was meant to end once it had caught up. Unless it has failed since, it is marked as finished, so that a backup of
+     * the target does not report it as stopped.
+     */
     public void finish() {
         try {
-            throwFailure();
-            finished = orders == null && context.now() - inStepAt < FINISH_WITHIN.toNanos();
+            throwIfFailed();
+            finished = requestReceiver == null && context.nowNanos() - lastInSyncNanos < FINISH_WINDOW.toNanos();
         } catch (RuntimeException e) {
             LOG.debug("The copy has failed after it had caught up", e);
         }
@@ -340,8 +373,8 @@ public final class RunningCopy implements AutoCloseable {
             return;
         }
         finished = false;
-        try (TargetNode records = context.connectToRecords()) {
-            CopyLiveness.markFinished(records.connection(), context.own(), context.options().member);
+        try (TargetNode metadataNode = context.connectToRecords()) {
+            CopyLiveness.markFinished(metadataNode.connection(), context.metadataKeys(), context.options().member);
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.warn(
                     "The end of the copy could not be recorded, so a backup of the target will report it as stopped: {}",
@@ -353,8 +386,8 @@ public final class RunningCopy implements AutoCloseable {
 
     @Override
     public void close() {
-        // First, because the cut-over of an order may still add a closer.
-        Optional.ofNullable(orders).ifPresent(OrderReceiver::close);
+        // First, because a requested cut-over may still add a closer.
+        Optional.ofNullable(requestReceiver).ifPresent(CutOverRequestReceiver::close);
         runAll(closers.iterator());
     }
 

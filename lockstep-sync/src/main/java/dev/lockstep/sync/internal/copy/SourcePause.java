@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.copy;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -22,141 +22,145 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Pauses writes at all primaries of a source. A thread of its own renews the pause until it is closed or {@link #hold held}. Only one
- * other thread may call it.
+ * Pauses writes at all primaries of a source during a cut-over. A background thread renews the pause until {@link #close} or {@link #hold}.
+ * Only one other thread may call it.
  */
 final class SourcePause implements AutoCloseable {
-    /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset that is read afterwards. The
-     * pause is short and is renewed continually, so it ends soon after this process does. It counts only if it has no gap: the same
-     * primary, in the same history, must confirm each renewal before the previous one runs out. The successor of a replaced primary
-     * accepts writes, so any change of primary breaks the pause.
+    /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset read afterwards. The pause is short
+     * and continually renewed, so it ends soon after this process dies. It is valid only without a gap: the same primary, with the same
+     * replication ID, must confirm each renewal before the previous one expires. A new primary accepts writes, so any change of primary
+     * breaks the pause.
      *
-     * All primaries are asked at once, and the renewals begin before any other question. So neither their number nor a slow network
-     * uses up the first primary's pause. */
+     * All primaries are paused in parallel, and renewals start before any other query. So neither their number nor a slow network uses up
+     * the first primary's pause. */
 
     private static final long PAUSE_MILLIS = 10_000;
     private static final long RENEW_MILLIS = 2_000;
     private static final Duration TIMEOUT = Duration.ofSeconds(3);
-    private static final CommandWords UNPAUSE = CommandWords.of("CLIENT", "UNPAUSE");
+    private static final RespCommand UNPAUSE = RespCommand.of("CLIENT", "UNPAUSE");
 
-    /** The position of the named shard's primary while its writes are paused. The history is its {@link ShardNodes#lineage}. */
-    record PausedAt(String shard, NodeAddress node, String history, long offset) {
+    /** The replication position of a shard's primary. If the server hides it, the run ID and offset 0 are used instead. */
+    record PrimaryPosition(String shard, NodeAddress node, String replicationId, long offset) {
 
-        static final CommandWords INFO = CommandWords.of("INFO");
+        static final RespCommand INFO = RespCommand.of("INFO");
 
         /** @param info the node's reply to {@link #INFO} */
-        static PausedAt of(String shard, NodeAddress node, Reply info) throws RetryLaterException {
+        static PrimaryPosition of(String shard, NodeAddress node, Reply info) throws RetryLaterException {
             Standing standing = Standing.of(info.string());
             if (standing.told() != Role.PRIMARY) {
                 throw new RetryLaterException(node + " is no longer a primary");
             }
-            ReplicationInfo shown = standing.info();
-            return shown == null // such a source is copied key by key, which needs no offset
-                    ? new PausedAt(shard, node, String.valueOf(info.info().field("run_id")), 0)
-                    : new PausedAt(
+            ReplicationInfo replication = standing.info();
+            return replication == null // such a source is copied key by key, which needs no offset
+                    ? new PrimaryPosition(
+                            shard, node, String.valueOf(info.info().field("run_id")), 0)
+                    : new PrimaryPosition(
                             shard,
                             node,
-                            shown.position().history(),
-                            shown.position().offset());
+                            replication.position().history(),
+                            replication.position().offset());
         }
     }
 
-    private static final class Paused {
+    private static final class PausedPrimary {
         final Shard shard;
-        final ServerConnection probe;
+        final ServerConnection connection;
         /** Null if the user stops the writes. */
-        final @Nullable OtherPauses others;
+        final @Nullable ForeignPauseDetector foreignPauses;
 
-        /** Tries a write in the pause, since a proxy may answer CLIENT PAUSE without pausing. Null like {@link #others}. */
+        /** Tries a write in the pause, since a proxy may answer CLIENT PAUSE without pausing. Null like {@link #foreignPauses}. */
         @Nullable
-        ServerConnection writer;
+        ServerConnection writeProbe;
 
-        CompletableFuture<Reply> write = new CompletableFuture<>();
-        long renewedAt;
+        CompletableFuture<Reply> probeReply = new CompletableFuture<>();
+        long lastRenewalNanos;
         /** The count of CLIENT UNPAUSE when the pause began; -1 before that. */
-        long unpauses = -1;
+        long unpauseCount = -1;
 
-        Paused(Shard shard, ServerConnection probe, @Nullable OtherPauses others) {
-            this.others = others;
+        PausedPrimary(Shard shard, ServerConnection connection, @Nullable ForeignPauseDetector foreignPauses) {
+            this.foreignPauses = foreignPauses;
             this.shard = shard;
-            this.probe = probe;
+            this.connection = connection;
         }
 
-        void tryWrite() {
-            if (writer != null) {
-                write = writer.send(
-                        OtherPauses.harmlessWrite(shard.slots().get(0).first()));
+        void sendProbeWrite() {
+            if (writeProbe != null) {
+                probeReply = writeProbe.send(
+                        ForeignPauseDetector.harmlessWrite(shard.slots().get(0).first()));
             }
         }
 
-        boolean hasWritten() {
-            return write.isDone() && !write.isCompletedExceptionally() && write.join() instanceof Reply.Count;
+        boolean hasAcceptedWrite() {
+            return probeReply.isDone()
+                    && !probeReply.isCompletedExceptionally()
+                    && probeReply.join() instanceof Reply.Count;
         }
 
         void close() {
-            probe.close();
-            if (writer != null) {
-                writer.close();
+            connection.close();
+            if (writeProbe != null) {
+                writeProbe.close();
             }
         }
     }
 
     private final ServerAccess source;
-    private final boolean pauses;
+    private final boolean usesClientPause;
 
-    private final LongSupplier clock;
-    private final Consumer<String> steps;
-    private final List<Paused> nodes = new ArrayList<>();
-    private final List<PausedAt> positionsAtStart = new ArrayList<>();
-    private final Thread thread = new Thread(this::renew, "lockstep-pause");
-    private long begunAt;
-    private volatile long longestMillis = PAUSE_MILLIS;
-    private boolean pausing;
+    private final LongSupplier nanoClock;
+    private final Consumer<String> progress;
+    private final List<PausedPrimary> primaries = new ArrayList<>();
+    private final List<PrimaryPosition> positionsAtStart = new ArrayList<>();
+    private final Thread renewer = new Thread(this::runRenewalLoop, "lockstep-pause");
+    private long startNanos;
+    private volatile long longestPauseMillis = PAUSE_MILLIS;
+    private boolean pauseSent;
     private boolean held;
-    private volatile @Nullable String whyBroken;
+    private volatile @Nullable String brokenReason;
 
     /**
-     * @param pauses false if the user has stopped the writes; it then only watches that the primaries stay the same
-     * @param clock monotonic nanoseconds
-     * @param steps receives a line for the user if a pause has to run out by itself
+     * @param usesClientPause false if the user has stopped the writes; it then only watches that the primaries stay the same
+     * @param nanoClock monotonic nanoseconds
+     * @param progress receives a line for the user if a pause has to run out by itself
      */
-    SourcePause(ServerAccess source, boolean pauses, LongSupplier clock, Consumer<String> steps) {
-        this.steps = steps;
-        this.pauses = pauses;
+    SourcePause(ServerAccess source, boolean usesClientPause, LongSupplier nanoClock, Consumer<String> progress) {
+        this.progress = progress;
+        this.usesClientPause = usesClientPause;
         this.source = source;
-        this.clock = clock;
-        thread.setDaemon(true);
+        this.nanoClock = nanoClock;
+        renewer.setDaemon(true);
     }
 
-    boolean pauses() {
-        return pauses;
+    boolean usesClientPause() {
+        return usesClientPause;
     }
 
     /** Connects to the present primaries, unless it is connected to them. */
     void connect() throws InterruptedException {
-        if (!nodes.isEmpty() && hasSameOwners() && allAnswer()) {
+        if (!primaries.isEmpty() && hasSameOwners() && areAllReachable()) {
             return;
         }
-        nodes.forEach(Paused::close);
-        nodes.clear();
+        primaries.forEach(PausedPrimary::close);
+        primaries.clear();
         try {
             for (Shard shard : source.shardsWithSlots()) {
-                nodes.add(connect(shard));
+                primaries.add(connect(shard));
             }
         } catch (RetryLaterException e) {
-            throw notPaused(e);
+            throw pauseFailed(e);
         }
     }
 
-    private Paused connect(Shard shard) throws RetryLaterException, InterruptedException {
-        ServerConnection probe = source.probe(ShardNodes.primary(shard).address(), TIMEOUT);
+    private PausedPrimary connect(Shard shard) throws RetryLaterException, InterruptedException {
+        ServerConnection connection = source.probe(ShardNodes.primary(shard).address(), TIMEOUT);
         try {
             int slot = shard.slots().get(0).first();
-            Paused paused = new Paused(shard, probe, pauses ? OtherPauses.at(source, probe, slot) : null);
-            paused.writer = pauses ? source.probe(probe.node(), TIMEOUT) : null;
+            PausedPrimary paused = new PausedPrimary(
+                    shard, connection, usesClientPause ? ForeignPauseDetector.create(source, connection, slot) : null);
+            paused.writeProbe = usesClientPause ? source.probe(connection.node(), TIMEOUT) : null;
             return paused;
         } catch (RetryLaterException | InterruptedException | RuntimeException e) {
-            probe.close();
+            connection.close();
             throw e;
         }
     }
@@ -166,33 +170,33 @@ final class SourcePause implements AutoCloseable {
      *
      * @throws OperatorNeededException if one of them still accepts writes; {@link #close} unpauses the others
      */
-    List<PausedAt> begin() throws InterruptedException {
-        pausing = pauses;
+    List<PrimaryPosition> begin() throws InterruptedException {
+        pauseSent = usesClientPause;
         try {
             synchronized (this) {
-                begunAt = clock.getAsLong();
+                startNanos = nanoClock.getAsLong();
                 pauseAll(PAUSE_MILLIS);
-                nodes.forEach(Paused::tryWrite);
-                thread.start();
-                positionsAtStart.addAll(askPositions());
+                primaries.forEach(PausedPrimary::sendProbeWrite);
+                renewer.start();
+                positionsAtStart.addAll(readPositions());
             }
         } catch (RetryLaterException e) {
-            throw notPaused(e);
+            throw pauseFailed(e);
         }
         return List.copyOf(positionsAtStart);
     }
 
-    private static OperatorNeededException notPaused(RetryLaterException why) {
+    private static OperatorNeededException pauseFailed(RetryLaterException cause) {
         return new OperatorNeededException(
-                "The writes of the source could not be paused: " + why.getMessage()
+                "The writes of the source could not be paused: " + cause.getMessage()
                         + ". It takes them again; try again",
-                why);
+                cause);
     }
 
-    private boolean allAnswer() throws InterruptedException {
+    private boolean areAllReachable() throws InterruptedException {
         try {
-            for (Paused paused : nodes) {
-                paused.probe.askOrError("PING");
+            for (PausedPrimary paused : primaries) {
+                paused.connection.callOrError("PING");
             }
             return true;
         } catch (RetryLaterException e) {
@@ -202,143 +206,147 @@ final class SourcePause implements AutoCloseable {
 
     private boolean hasSameOwners() {
         List<Shard> owners = source.shardsWithSlots();
-        return owners.size() == nodes.size() && nodes.stream().allMatch(paused -> isOwner(paused, owners));
+        return owners.size() == primaries.size() && primaries.stream().allMatch(paused -> isOwner(paused, owners));
     }
 
-    private static boolean isOwner(Paused paused, List<Shard> owners) {
+    private static boolean isOwner(PausedPrimary paused, List<Shard> owners) {
         return owners.stream()
                 .anyMatch(shard -> shard.slots().equals(paused.shard.slots())
                         && shard.primary() != null
-                        && shard.primary().address().equals(paused.probe.node()));
+                        && shard.primary().address().equals(paused.connection.node()));
     }
 
     /** Pauses the primaries, or renews the pause. A server never shortens a pause that is running. */
     private void pauseAll(long millis) throws RetryLaterException, InterruptedException {
-        if (!pauses) {
+        if (!usesClientPause) {
             return;
         }
-        longestMillis = Math.max(longestMillis, millis);
-        long now = clock.getAsLong();
-        CommandWords command = CommandWords.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
+        longestPauseMillis = Math.max(longestPauseMillis, millis);
+        long nowNanos = nanoClock.getAsLong();
+        RespCommand command = RespCommand.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
         List<CompletableFuture<Reply>> replies = sendAll(command);
-        for (int i = 0; i < nodes.size(); i++) {
-            replies.get(i).thenAccept(Objects.requireNonNull(nodes.get(i).others)::countOwn);
+        for (int i = 0; i < primaries.size(); i++) {
+            replies.get(i).thenAccept(Objects.requireNonNull(primaries.get(i).foreignPauses)::onOwnPauseReply);
         }
-        for (int i = 0; i < nodes.size(); i++) {
-            Paused paused = nodes.get(i);
-            Reply reply = paused.probe.awaitOrError(replies.get(i), command);
+        for (int i = 0; i < primaries.size(); i++) {
+            PausedPrimary paused = primaries.get(i);
+            Reply reply = paused.connection.awaitOrError(replies.get(i), command);
             if (!(reply instanceof Reply.Status)) {
-                String why = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
+                String reason = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
                 throw new OperatorNeededException(
-                        paused.probe.node() + " of the source answered CLIENT PAUSE with: " + why
+                        paused.connection.node() + " of the source answered CLIENT PAUSE with: " + reason
                                 + ". Grant its user +client|pause and +client|unpause; a server before 6.2 cannot pause writes only."
                                 + " If the source cannot pause, stop the application's writes, and add --writes-stopped");
             }
-            if (paused.renewedAt != 0 && clock.getAsLong() - paused.renewedAt >= PAUSE_MILLIS * 1_000_000) {
-                throw new RetryLaterException(paused.probe.node() + " did not get the renewal of its pause in time");
+            if (paused.lastRenewalNanos != 0
+                    && nanoClock.getAsLong() - paused.lastRenewalNanos >= PAUSE_MILLIS * 1_000_000) {
+                throw new RetryLaterException(
+                        paused.connection.node() + " did not get the renewal of its pause in time");
             }
-            paused.renewedAt = now;
+            paused.lastRenewalNanos = nowNanos;
         }
     }
 
-    private List<PausedAt> askPositions() throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<Reply>> replies = sendAll(PausedAt.INFO);
-        if (pauses) {
+    private List<PrimaryPosition> readPositions() throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Reply>> replies = sendAll(PrimaryPosition.INFO);
+        if (usesClientPause) {
             requirePaused();
         }
-        List<PausedAt> positions = new ArrayList<>();
-        for (int i = 0; i < nodes.size(); i++) {
-            Paused paused = nodes.get(i);
-            positions.add(PausedAt.of(
+        List<PrimaryPosition> positions = new ArrayList<>();
+        for (int i = 0; i < primaries.size(); i++) {
+            PausedPrimary paused = primaries.get(i);
+            positions.add(PrimaryPosition.of(
                     paused.shard.name(),
-                    paused.probe.node(),
-                    paused.probe.awaitOrError(replies.get(i), PausedAt.INFO)));
+                    paused.connection.node(),
+                    paused.connection.awaitOrError(replies.get(i), PrimaryPosition.INFO)));
         }
         return positions;
     }
 
     private void requirePaused() throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<Reply>> replies = sendAll(OtherPauses.COUNTERS);
-        for (int i = 0; i < nodes.size(); i++) {
-            Paused paused = nodes.get(i);
-            long unpauses = OtherPauses.unpauses(paused.probe.awaitOrError(replies.get(i), OtherPauses.COUNTERS));
-            if (paused.unpauses >= 0 && unpauses > paused.unpauses) {
-                throw new RetryLaterException("another client has ended the pause of " + paused.probe.node());
+        List<CompletableFuture<Reply>> replies = sendAll(ForeignPauseDetector.INFO_COMMANDSTATS);
+        for (int i = 0; i < primaries.size(); i++) {
+            PausedPrimary paused = primaries.get(i);
+            long unpauseCount = ForeignPauseDetector.unpauseCount(
+                    paused.connection.awaitOrError(replies.get(i), ForeignPauseDetector.INFO_COMMANDSTATS));
+            if (paused.unpauseCount >= 0 && unpauseCount > paused.unpauseCount) {
+                throw new RetryLaterException("another client has ended the pause of " + paused.connection.node());
             }
-            if (paused.hasWritten()) {
+            if (paused.hasAcceptedWrite()) {
                 throw new RetryLaterException(
-                        paused.probe.node() + " takes writes although it has confirmed the pause");
+                        paused.connection.node() + " takes writes although it has confirmed the pause");
             }
-            paused.unpauses = unpauses;
+            paused.unpauseCount = unpauseCount;
         }
     }
 
-    private List<CompletableFuture<Reply>> sendAll(CommandWords command) {
-        return nodes.stream().map(paused -> paused.probe.send(command)).toList();
+    private List<CompletableFuture<Reply>> sendAll(RespCommand command) {
+        return primaries.stream().map(paused -> paused.connection.send(command)).toList();
     }
 
-    private void renew() {
+    private void runRenewalLoop() {
         try {
             while (true) {
                 Thread.sleep(RENEW_MILLIS);
                 renewAndCheck(PAUSE_MILLIS);
             }
         } catch (RetryLaterException | RuntimeException e) {
-            whyBroken = String.valueOf(e.getMessage());
+            brokenReason = String.valueOf(e.getMessage());
         } catch (InterruptedException e) {
             // the pause is closed or held
         }
     }
 
-    private synchronized List<PausedAt> renewAndCheck(long millis) throws RetryLaterException, InterruptedException {
+    private synchronized List<PrimaryPosition> renewAndCheck(long millis)
+            throws RetryLaterException, InterruptedException {
         pauseAll(millis);
-        List<PausedAt> positions = askPositions();
-        for (int i = 0; i < nodes.size(); i++) {
-            if (!positions.get(i).history().equals(positionsAtStart.get(i).history())) {
+        List<PrimaryPosition> positions = readPositions();
+        for (int i = 0; i < primaries.size(); i++) {
+            if (!positions.get(i).replicationId().equals(positionsAtStart.get(i).replicationId())) {
                 throw new RetryLaterException(positions.get(i).node() + " has begun another history");
             }
         }
         List<Shard> owners = source.shardsWithSlots();
-        if (owners.size() != nodes.size()) {
+        if (owners.size() != primaries.size()) {
             throw new RetryLaterException("the source has other shards now");
         }
-        for (Paused paused : nodes) {
+        for (PausedPrimary paused : primaries) {
             if (!isOwner(paused, owners)) {
-                throw new RetryLaterException(paused.probe.node() + " is not the primary of its slots any more");
+                throw new RetryLaterException(paused.connection.node() + " is not the primary of its slots any more");
             }
         }
         return positions;
     }
 
     /** @throws OperatorNeededException if the source may have accepted a write since the pause began */
-    void check() {
-        String why = whyBroken;
-        if (why != null) {
-            throw calledOff(why);
+    void throwIfBroken() {
+        String reason = brokenReason;
+        if (reason != null) {
+            throw pauseBroken(reason);
         }
     }
 
-    private static OperatorNeededException calledOff(String why) {
-        return new OperatorNeededException("The source may have taken writes again: " + why
+    private static OperatorNeededException pauseBroken(String reason) {
+        return new OperatorNeededException("The source may have taken writes again: " + reason
                 + ". The cut-over is called off, and the copy is unchanged; start it again");
     }
 
     /**
-     * As {@link #check}, but asks every primary now.
+     * As {@link #throwIfBroken}, but asks every primary now.
      *
      * @return their positions, which advance even in a pause, by the pings to their replicas
      */
-    List<PausedAt> checkNow() throws InterruptedException {
-        return renewOrCallOff(PAUSE_MILLIS);
+    List<PrimaryPosition> renewAndVerify() throws InterruptedException {
+        return renewOrAbort(PAUSE_MILLIS);
     }
 
-    private List<PausedAt> renewOrCallOff(long millis) throws InterruptedException {
-        check();
+    private List<PrimaryPosition> renewOrAbort(long millis) throws InterruptedException {
+        throwIfBroken();
         try {
             return renewAndCheck(millis);
         } catch (RetryLaterException e) {
-            whyBroken = e.getMessage();
-            throw calledOff(String.valueOf(e.getMessage()));
+            brokenReason = e.getMessage();
+            throw pauseBroken(String.valueOf(e.getMessage()));
         }
     }
 
@@ -347,21 +355,21 @@ final class SourcePause implements AutoCloseable {
      *
      * @return how long the pause will last
      */
-    Duration hold(Duration time) throws InterruptedException {
-        long millis = Math.max(PAUSE_MILLIS, time.toMillis()); // a server does not shorten a pause
+    Duration hold(Duration duration) throws InterruptedException {
+        long millis = Math.max(PAUSE_MILLIS, duration.toMillis()); // a server does not shorten a pause
         stopRenewing();
-        renewOrCallOff(millis);
+        renewOrAbort(millis);
         held = true;
-        return Duration.ofMillis(pauses ? millis : 0);
+        return Duration.ofMillis(usesClientPause ? millis : 0);
     }
 
     Duration elapsed() {
-        return Duration.ofNanos(clock.getAsLong() - begunAt);
+        return Duration.ofNanos(nanoClock.getAsLong() - startNanos);
     }
 
     private void stopRenewing() throws InterruptedException {
-        thread.interrupt();
-        thread.join();
+        renewer.interrupt();
+        renewer.join();
     }
 
     /** Ends the pause, unless it is {@link #hold held}, or another client may rely on it. */
@@ -373,10 +381,10 @@ final class SourcePause implements AutoCloseable {
         } catch (InterruptedException e) {
             interrupted = true;
         }
-        if (pausing && !held) {
+        if (pauseSent && !held) {
             interrupted |= unpause();
         }
-        nodes.forEach(Paused::close);
+        primaries.forEach(PausedPrimary::close);
         if (interrupted) {
             Thread.currentThread().interrupt();
         }
@@ -386,42 +394,43 @@ final class SourcePause implements AutoCloseable {
     private boolean unpause() {
         boolean interrupted = false;
         List<NodeAddress> stillPaused = new ArrayList<>();
-        List<CompletableFuture<Reply>> counters = sendAll(OtherPauses.COUNTERS);
-        for (int i = 0; i < nodes.size(); i++) {
+        List<CompletableFuture<Reply>> counters = sendAll(ForeignPauseDetector.INFO_COMMANDSTATS);
+        for (int i = 0; i < primaries.size(); i++) {
             try {
-                if (!unpause(nodes.get(i), counters.get(i))) {
-                    stillPaused.add(nodes.get(i).probe.node());
+                if (!unpause(primaries.get(i), counters.get(i))) {
+                    stillPaused.add(primaries.get(i).connection.node());
                 }
             } catch (InterruptedException e) {
-                stillPaused.add(nodes.get(i).probe.node());
+                stillPaused.add(primaries.get(i).connection.node());
                 interrupted = true;
             }
         }
         if (!stillPaused.isEmpty()) {
-            steps.accept(
+            progress.accept(
                     "The pause of " + stillPaused + " is left to run out, because sync cannot rule out that another"
                             + " client has paused there too, or gets no answer. Its own pause ends within "
-                            + longestMillis / 1_000 + " s.");
+                            + longestPauseMillis / 1_000 + " s.");
         }
         return interrupted;
     }
 
     /** Returns false if the pause goes on. */
-    private boolean unpause(Paused paused, CompletableFuture<Reply> counters) throws InterruptedException {
+    private boolean unpause(PausedPrimary paused, CompletableFuture<Reply> counters) throws InterruptedException {
         try {
-            return unpause(paused, paused.probe, counters);
+            return unpause(paused, paused.connection, counters);
         } catch (RetryLaterException lost) {
-            try (ServerConnection again = source.probe(paused.probe.node(), TIMEOUT)) {
-                return unpause(paused, again, again.send(OtherPauses.COUNTERS));
+            try (ServerConnection newConnection = source.probe(paused.connection.node(), TIMEOUT)) {
+                return unpause(paused, newConnection, newConnection.send(ForeignPauseDetector.INFO_COMMANDSTATS));
             } catch (RetryLaterException e) {
                 return false;
             }
         }
     }
 
-    private static boolean unpause(Paused paused, ServerConnection node, CompletableFuture<Reply> counters)
+    private static boolean unpause(PausedPrimary paused, ServerConnection node, CompletableFuture<Reply> counters)
             throws RetryLaterException, InterruptedException {
-        return Objects.requireNonNull(paused.others).areNone(node.awaitOrError(counters, OtherPauses.COUNTERS))
-                && node.askOrError(UNPAUSE) instanceof Reply.Status;
+        return Objects.requireNonNull(paused.foreignPauses)
+                        .isOnlyPauser(node.awaitOrError(counters, ForeignPauseDetector.INFO_COMMANDSTATS))
+                && node.callOrError(UNPAUSE) instanceof Reply.Status;
     }
 }

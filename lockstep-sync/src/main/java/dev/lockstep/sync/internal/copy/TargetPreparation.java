@@ -4,24 +4,28 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.preflight.InspectedDeployment;
+import dev.lockstep.sync.internal.preflight.SelectionCheck;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
-import dev.lockstep.sync.internal.sink.CopyRegister;
+import dev.lockstep.sync.internal.sink.CopyRegistry;
 import dev.lockstep.sync.internal.sink.CutOverMark;
 import dev.lockstep.sync.internal.sink.ExistingKeys;
-import dev.lockstep.sync.internal.sink.LossGuard;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.sync.internal.preflight.KnownDeployment;
-import dev.lockstep.sync.internal.preflight.SelectionCheck;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Prepares a target for a copy, and protects the data that it already has. Confined to one thread. */
+/**
+ * Prepares a target at the start of a copy. From the record that an earlier copy stored there, it decides whether to resume or start anew,
+ * and applies the {@code --existing} policy. It refuses a target with a cut-over mark, which says that the application now owns the data.
+ * Confined to one thread.
+ */
 final class TargetPreparation {
     /* A copy counts as new until the target has a record of it. So if a process is killed while it flushes the target, the next one
      * flushes it again, when there is nothing to lose. A copy that resumes keeps its data.
@@ -34,9 +38,9 @@ final class TargetPreparation {
     private final CopyContext context;
     private final CopyOptions options;
     private final CopyEvents events;
-    private final KnownDeployment source;
+    private final InspectedDeployment source;
 
-    TargetPreparation(CopyContext context, CopyEvents events, KnownDeployment source) {
+    TargetPreparation(CopyContext context, CopyEvents events, InspectedDeployment source) {
         this.context = context;
         this.options = context.options();
         this.events = events;
@@ -49,88 +53,89 @@ final class TargetPreparation {
      * @throws SyncException if the copy must not begin
      */
     CopyRecord prepare(CopyRecord stored) throws InterruptedException {
-        boolean isOtherSource = stored.isBegun() && !source.isSourceOf(stored);
-        if (stored.isBegun() && stored.source() == null && !stored.continues(source.histories())) {
+        boolean isOtherSource = stored.isStarted() && !source.isSourceOf(stored);
+        if (stored.isStarted() && stored.source() == null && !stored.hasAnyReplicationId(source.replicationIds())) {
             LOG.info("The target does not say where its copy comes from; this source is taken for the same one");
         }
-        if (stored.isBegun() && !isOtherSource) {
+        if (stored.isStarted() && !isOtherSource) {
             checkSelection(stored.selection());
             if (source.identity().equals(stored.source())
                     && !excludesMore(stored)
-                    && !context.own().isNamed()) {
+                    && !context.metadataKeys().isNamed()) {
                 return stored;
             }
         }
         try (TargetNodes primaries = context.connect()) {
             TargetStore store = new TargetStore(primaries);
-            // Again, with the lease: its last holder may just have cut over.
-            String handedOver = CutOverMark.objection(CutOverMark.read(store.records()), options);
-            if (handedOver != null) {
-                throw new SyncException(handedOver);
+            // Check again under the lease: its previous holder may just have cut over.
+            String cutOverError = CutOverMark.rejectionReason(CutOverMark.read(store.connection()), options);
+            if (cutOverError != null) {
+                throw new SyncException(cutOverError);
             }
-            CopyRegister register = context.ownership().register();
-            if (stored.isBegun() && !isOtherSource) {
+            CopyRegistry registry = context.lease().registry();
+            if (stored.isStarted() && !isOtherSource) {
                 releaseExcluded(primaries, stored);
-                register.join(store.records());
+                registry.register(store.connection());
                 store.write(context.selection(), source.identity());
                 return stored;
             }
             if (isOtherSource
-                    && new LossGuard(context, store, LossGuard.ALL_SHARDS).checkOtherSource(source.asTyped())) {
+                    && new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS)
+                            .checkOtherSource(source.configuredAddress())) {
                 checkSelection(stored.selection());
                 releaseExcluded(primaries, stored);
-                register.join(store.records());
-                store.forgetAll();
+                registry.register(store.connection());
+                store.deleteAllShardRecords();
                 store.write(context.selection(), source.identity());
-                return store.storedRecord();
+                return store.readCopyRecord();
             }
             ExistingKeys existing = new ExistingKeys(primaries, context);
             if (options.existing == Existing.FAIL) {
                 existing.requireNone(isOtherSource ? "a copy from another source has" : "no copy has", "");
             }
-            register.join(store.records());
+            registry.register(store.connection());
             if (options.existing == Existing.REPLACE) {
-                long keys = existing.roughCount();
-                if (keys > 0) {
-                    events.send(listener -> listener.replaces(keys));
+                long keyCount = existing.roughCount();
+                if (keyCount > 0) {
+                    events.notifyListener(listener -> listener.replaces(keyCount));
                 }
             } else if (options.existing == Existing.WIPE) {
                 existing.warnOfWipe();
-                context.wipe().request(this::wipe);
+                context.pendingWipe().request(this::wipe);
             }
             if (isOtherSource) {
                 LOG.warn(
                         "The target holds a copy of another source ({}); now it gets one of {}",
                         stored.source(),
                         source.identity());
-                store.forgetCopy();
+                store.deleteCopyRecords();
             }
             store.write(context.selection(), source.identity());
-            return CopyRecord.NOTHING;
+            return CopyRecord.EMPTY;
         } catch (RetryLaterException e) {
-            throw notPrepared(e);
+            throw preparationFailed(e);
         }
     }
 
     /** Removes the marks of the cut-overs that the user has chosen to overwrite, so that a restart needs no such choice. */
-    void removeMarks() throws InterruptedException {
-        if (options.overwritesCutOver.equals(Instant.EPOCH)) {
+    void removeCutOverMarks() throws InterruptedException {
+        if (options.overwritesCutOverUpTo.equals(Instant.EPOCH)) {
             return;
         }
         try (TargetNodes primaries = context.connect()) {
-            for (CutOverMark mark : CutOverMark.read(primaries.records())) {
-                if (mark.concerns(options)) {
+            for (CutOverMark mark : CutOverMark.read(primaries.recordsConnection())) {
+                if (mark.conflictsWith(options)) {
                     LOG.warn("This copy overwrites the keys that the cut-over of {} handed over", mark.time());
-                    primaries.records().ask(mark.removing());
+                    primaries.recordsConnection().call(mark.deleteCommand());
                 }
             }
         } catch (RetryLaterException e) {
-            throw notPrepared(e);
+            throw preparationFailed(e);
         }
     }
 
-    static SyncException notPrepared(RetryLaterException why) {
-        return new SyncException("The target could not be prepared: " + why.getMessage() + ". Start again", why);
+    static SyncException preparationFailed(RetryLaterException cause) {
+        return new SyncException("The target could not be prepared: " + cause.getMessage() + ". Start again", cause);
     }
 
     private void wipe(TargetNodes primaries) throws RetryLaterException, InterruptedException {
@@ -140,10 +145,10 @@ final class TargetPreparation {
 
     /** Deletes the records of a new copy that does not begin. A copy that had begun earlier keeps them, to resume later. */
     void undo(CopyRecord before) throws InterruptedException {
-        if (!before.isBegun()) {
+        if (!before.isStarted()) {
             try (TargetNodes primaries = context.connect()) {
-                new TargetStore(primaries).forgetCopy();
-                context.ownership().register().leave(primaries.records());
+                new TargetStore(primaries).deleteCopyRecords();
+                context.lease().registry().unregister(primaries.recordsConnection());
             } catch (RetryLaterException e) {
                 LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
             }
@@ -166,9 +171,9 @@ final class TargetPreparation {
 
     /** @throws SyncException unless the selection is the recorded one, or only excludes more */
     private void checkSelection(@Nullable String recorded) {
-        Preflight.Finding objection = SelectionCheck.objection(recorded, context.selection());
-        if (objection != null) {
-            throw new SyncException(objection.toString());
+        Preflight.Finding mismatch = SelectionCheck.findConflict(recorded, context.selection());
+        if (mismatch != null) {
+            throw new SyncException(mismatch.toString());
         }
     }
 }

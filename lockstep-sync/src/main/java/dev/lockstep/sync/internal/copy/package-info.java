@@ -1,5 +1,5 @@
 /**
- * Starts a copy by PSYNC or key by key, and ends it by a cut-over.
+ * The life cycle of a copy: startup, and the cut-over that stops the source's writes, verifies the target and hands it to the application.
  */
 @NullMarked
 package dev.lockstep.sync.internal.copy;

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.failure;
 /** The target no longer equals the source, and only a new full copy can repair that. */
 public final class DivergenceException extends RuntimeException {
 
-    public DivergenceException(String what) {
-        super(what);
+    public DivergenceException(String message) {
+        super(message);
     }
 }

@@ -32,15 +32,15 @@ public sealed class OperatorNeededException extends RuntimeException
     }
 
     /** This failure as the API throws it. */
-    public SyncException forUser() {
-        SyncException forUser = new SyncException(
+    public SyncException toApiException() {
+        SyncException exception = new SyncException(
                 String.valueOf(getMessage()), this instanceof SourceLostDataException ? this : getCause());
-        forUser.setStackTrace(getStackTrace());
-        return forUser;
+        exception.setStackTrace(getStackTrace());
+        return exception;
     }
 
     /** Any failure as the API throws it. */
-    public static RuntimeException forUser(RuntimeException failure) {
-        return failure instanceof OperatorNeededException internal ? internal.forUser() : failure;
+    public static RuntimeException toApiException(RuntimeException failure) {
+        return failure instanceof OperatorNeededException internal ? internal.toApiException() : failure;
     }
 }

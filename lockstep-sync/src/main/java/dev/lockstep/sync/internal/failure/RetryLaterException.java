@@ -4,7 +4,7 @@ import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.concurrent.ExecutionException;
 
-/** A failure that may pass, such as a failover: the work in progress ends, and resumes from the target's records. */
+/** A transient failure, such as a failover: the work in progress ends, and resumes from the progress recorded in the target. */
 public final class RetryLaterException extends Exception {
 
     private enum Kind {
@@ -17,28 +17,28 @@ public final class RetryLaterException extends Exception {
     private final Kind kind;
     private final ErrorCode code;
 
-    public RetryLaterException(String why) {
-        this(why, ErrorCode.OTHER);
+    public RetryLaterException(String message) {
+        this(message, ErrorCode.OTHER);
     }
 
     /** @param code of the server's error reply */
-    public RetryLaterException(String why, ErrorCode code) {
-        this(why, code.isRedirect() || code == ErrorCode.TRYAGAIN ? Kind.SLOTS_MOVING : Kind.OTHER, code);
+    public RetryLaterException(String message, ErrorCode code) {
+        this(message, code.isRedirect() || code == ErrorCode.TRYAGAIN ? Kind.SLOTS_MOVING : Kind.OTHER, code);
     }
 
-    private RetryLaterException(String why, Kind kind, ErrorCode code) {
-        super(why);
+    private RetryLaterException(String message, Kind kind, ErrorCode code) {
+        super(message);
         this.kind = kind;
         this.code = code;
     }
 
     /** Reports a pipeline that timed out or lost its connection, so that the server gave no reason. */
-    public static RetryLaterException unanswered(String why) {
-        return new RetryLaterException(why, Kind.UNANSWERED, ErrorCode.OTHER);
+    public static RetryLaterException unanswered(String message) {
+        return new RetryLaterException(message, Kind.UNANSWERED, ErrorCode.OTHER);
     }
 
-    public static RetryLaterException slotsMoving(String why) {
-        return new RetryLaterException(why, Kind.SLOTS_MOVING, ErrorCode.OTHER);
+    public static RetryLaterException slotsMoving(String message) {
+        return new RetryLaterException(message, Kind.SLOTS_MOVING, ErrorCode.OTHER);
     }
 
     public boolean isUnanswered() {
@@ -70,14 +70,14 @@ public final class RetryLaterException extends Exception {
     /** Reports the failure of a future. */
     public static RetryLaterException of(ExecutionException failure) {
         Throwable cause = failure.getCause();
-        String why = causes(cause == null ? failure : cause);
+        String message = describeCauses(cause == null ? failure : cause);
         return cause instanceof ErrorReplyException reply
-                ? new RetryLaterException(why, ErrorCode.of(reply.error()))
-                : new RetryLaterException(why, Kind.CONNECTION_LOST, ErrorCode.OTHER);
+                ? new RetryLaterException(message, ErrorCode.of(reply.error()))
+                : new RetryLaterException(message, Kind.CONNECTION_LOST, ErrorCode.OTHER);
     }
 
     /** Joins the messages of an exception and its causes. */
-    public static String causes(Throwable e) {
+    public static String describeCauses(Throwable e) {
         StringBuilder text = new StringBuilder();
         for (Throwable cause : Causes.of(e)) {
             String message = cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();

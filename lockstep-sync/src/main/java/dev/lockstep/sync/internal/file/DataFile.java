@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.file;
 
 import dev.lockstep.sync.internal.command.CommandStream;
-import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -25,17 +25,20 @@ import java.util.zip.GZIPInputStream;
 import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 
-/** The bytes of a file, unpacked if gzip has packed them. It needs no right to write, and no room on a disk. Thread-safe. */
+/**
+ * Read-only random access to an RDB or AOF file, with transparent gzip decompression. Needs no write permission or temporary disk space.
+ * Thread-safe.
+ */
 public final class DataFile implements SnapshotBytes, AutoCloseable {
-    /* Packed bytes can be read only from their beginning, and a large value is read several times. So each of these readings keeps a
-     * cursor of its own, which goes on to the next large value. */
+    /* Gzip can be read only sequentially, and a large value is read several times. So each of those passes keeps its own cursor, which
+     * later continues to the next large value. */
 
-    private static final int MOST_CURSORS = 8;
-    private static final int CHUNK = 64 << 10;
+    private static final int MAX_CURSORS = 8;
+    private static final int CHUNK_BYTES = 64 << 10;
 
     private final Path path;
     private final FileChannel channel;
-    private final boolean packed;
+    private final boolean compressed;
     private final List<Cursor> cursors = new ArrayList<>();
 
     /** Null unless it hashes what is read. */
@@ -47,7 +50,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         this.path = path;
         this.channel = channel;
         ByteBuffer magic = ByteBuffer.allocate(2);
-        this.packed = channel.read(magic, 0) == 2 && magic.getShort(0) == (short) 0x1f8b;
+        this.compressed = channel.read(magic, 0) == 2 && magic.getShort(0) == (short) 0x1f8b;
     }
 
     /** The file stays readable until it is closed, even if a server deletes or replaces it. */
@@ -61,73 +64,73 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         }
     }
 
-    /** Opens the file of this name, or else its packed form. A backup may be packing the file meanwhile. */
-    public static DataFile openOrPacked(Path path) throws IOException {
+    /** Opens the file, or else its {@code .gz} version. A backup may be compressing it concurrently. */
+    public static DataFile openOrCompressed(Path path) throws IOException {
         try {
             return open(path);
         } catch (NoSuchFileException e) {
-            return open(orPacked(path));
+            return open(actualPath(path));
         }
     }
 
-    /** As {@link #openOrPacked}, for one reading from the beginning. */
-    public static InputStream stream(Path path) throws IOException {
-        DataFile file = openOrPacked(path);
+    /** As {@link #openOrCompressed}, for one sequential read. */
+    public static InputStream openStream(Path path) throws IOException {
+        DataFile file = openOrCompressed(path);
         try {
             InputStream stored = Channels.newInputStream(file.channel);
-            return new BufferedInputStream(file.packed ? new GZIPInputStream(stored, CHUNK) : stored, CHUNK);
+            return new BufferedInputStream(
+                    file.compressed ? new GZIPInputStream(stored, CHUNK_BYTES) : stored, CHUNK_BYTES);
         } catch (IOException e) {
             file.close();
             throw e;
         }
     }
 
-    /** The name that a file gets when it is packed. */
-    public static Path packed(Path path) {
+    public static Path compressedPath(Path path) {
         return path.resolveSibling(path.getFileName() + ".gz");
     }
 
-    /** The file of this name, or else its packed form if there is one. */
-    public static Path orPacked(Path path) {
-        return !Files.exists(path) && Files.exists(packed(path)) ? packed(path) : path;
+    /** Returns the path, or its {@code .gz} version if only that exists. */
+    public static Path actualPath(Path path) {
+        return !Files.exists(path) && Files.exists(compressedPath(path)) ? compressedPath(path) : path;
     }
 
     /** The failure for a file or folder that the system does not let this process read. */
-    public static OperatorNeededException unreadable(Path path, IOException why) {
-        String text = why instanceof NoSuchFileException
+    public static OperatorNeededException unreadable(Path path, IOException cause) {
+        String text = cause instanceof NoSuchFileException
                 ? " does not exist. Check the path"
-                : why instanceof AccessDeniedException
+                : cause instanceof AccessDeniedException
                         ? " may not be read by this user. Run the command as its owner"
-                        : " cannot be read: " + why.getMessage();
-        return new OperatorNeededException(path + text, why);
+                        : " cannot be read: " + cause.getMessage();
+        return new OperatorNeededException(path + text, cause);
     }
 
     /** The failure of a read. An interrupt shows as one too, since it closes the file. */
-    public static OperatorNeededException failure(Path path, IOException why) throws InterruptedException {
+    public static OperatorNeededException readFailure(Path path, IOException cause) throws InterruptedException {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
-        return unreadable(path, why);
+        return unreadable(path, cause);
     }
 
-    /** The failure for a command or a value that the heap cannot hold. It says nothing about the file's soundness. */
-    public OperatorNeededException exceedsHeap(long at, OutOfMemoryError why) {
+    /** The error for a command or value that does not fit into the heap. It does not imply that the file is damaged. */
+    public OperatorNeededException exceedsHeap(long position, OutOfMemoryError cause) {
         long megabytes = Runtime.getRuntime().maxMemory() >> 20;
         return new OperatorNeededException(
-                "What follows byte " + at + " of " + path + " does not fit into Java's heap of " + megabytes
+                "What follows byte " + position + " of " + path + " does not fit into Java's heap of " + megabytes
                         + " MB. A command or a transaction needs up to five times its size. Give Java more, for example"
                         + " with JDK_JAVA_OPTIONS=-Xmx" + 8 * megabytes + "m",
-                why);
+                cause);
     }
 
     public Path path() {
         return path;
     }
 
-    /** @throws ZipException if the packed bytes are cut short or damaged; all before that place can be read */
+    /** @throws ZipException if the gzip data is truncated or damaged; everything before that point can be read */
     @Override
     public synchronized int read(long position, ByteBuffer into) throws IOException {
-        int read = readUnpacked(position, into);
+        int read = readUncompressed(position, into);
         long unhashed = position + read - hashedBytes;
         if (hash != null && position <= hashedBytes && unhashed > 0) {
             hash.update(into.slice(into.position() - (int) unhashed, (int) unhashed));
@@ -136,8 +139,8 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         return read;
     }
 
-    private int readUnpacked(long position, ByteBuffer into) throws IOException {
-        if (!packed) {
+    private int readUncompressed(long position, ByteBuffer into) throws IOException {
+        if (!compressed) {
             return channel.read(into, position);
         }
         try {
@@ -151,9 +154,8 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         }
     }
 
-    /** So many bytes from a position on, or fewer if the file ends before. */
-    public byte[] bytes(long position, int most) throws IOException {
-        ByteBuffer bytes = ByteBuffer.allocate(most);
+    public byte[] readBytes(long position, int maxBytes) throws IOException {
+        ByteBuffer bytes = ByteBuffer.allocate(maxBytes);
         while (bytes.hasRemaining() && read(position + bytes.position(), bytes) >= 0) {
             // each read fills a part
         }
@@ -169,15 +171,15 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         return hash;
     }
 
-    /** The hash of its unpacked bytes, as {@code sha256sum} prints it. */
+    /** The hash of the uncompressed content, as {@code sha256sum} prints it. */
     public synchronized String sha256() throws IOException {
-        MessageDigest whole = startHash();
-        ByteBuffer chunk = ByteBuffer.allocate(CHUNK);
+        MessageDigest digest = startHash();
+        ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
         while (read(hashedBytes, chunk.clear()) >= 0) {
             // each read adds to the hash
         }
         hash = null;
-        return HexFormat.of().formatHex(whole.digest());
+        return HexFormat.of().formatHex(digest.digest());
     }
 
     public static MessageDigest newSha256() {
@@ -188,25 +190,24 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         }
     }
 
-    /** Its bytes as commands, up to a position. */
+    /** Parses a byte range as AOF commands. */
     public CommandStream commands(long from, long to) {
         return commands(from, to, offset -> {});
     }
 
-    /** Learns of each position before its bytes are read. */
-    interface Reads {
-        void from(long position) throws InterruptedException;
+    interface ReadListener {
+        void beforeRead(long position) throws InterruptedException;
     }
 
-    CommandStream commands(long from, long to, Reads reads) {
+    CommandStream commands(long from, long to, ReadListener listener) {
         return CommandStream.ofFile(
-                (offset, into, wait) -> {
+                (offset, into, waitNanos) -> {
                     if (offset >= to) {
                         return 0;
                     }
-                    reads.from(offset);
-                    // The JDK reads through a buffer outside the heap that is as large as the room, and keeps it.
-                    into.limit(into.position() + (int) Math.min(Math.min(into.remaining(), CHUNK), to - offset));
+                    listener.beforeRead(offset);
+                    // The JDK reads through a direct buffer as large as the destination, and caches it.
+                    into.limit(into.position() + (int) Math.min(Math.min(into.remaining(), CHUNK_BYTES), to - offset));
                     return Math.max(0, read(offset, into));
                 },
                 from);
@@ -215,13 +216,14 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
     private Cursor cursorBefore(long position) throws IOException {
         Cursor best = null;
         for (Cursor cursor : cursors) {
-            if (cursor.at <= position && (best == null || cursor.at > best.at)) {
+            if (cursor.uncompressedPosition <= position
+                    && (best == null || cursor.uncompressedPosition > best.uncompressedPosition)) {
                 best = cursor;
             }
         }
         if (best == null) {
-            if (cursors.size() == MOST_CURSORS) {
-                cursors.remove(0).unpacked.close();
+            if (cursors.size() == MAX_CURSORS) {
+                cursors.remove(0).gzip.close();
             }
             best = new Cursor();
             cursors.add(best);
@@ -232,7 +234,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
     /** Frees the memory of its cursors. It can still be read. */
     public synchronized void freeCursors() throws IOException {
         while (!cursors.isEmpty()) {
-            cursors.remove(0).unpacked.close();
+            cursors.remove(0).gzip.close();
         }
     }
 
@@ -244,20 +246,21 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
     }
 
     private final class Cursor {
-        private final InputStream unpacked = new GZIPInputStream(new PackedBytes(), CHUNK);
-        private final byte[] chunk = new byte[CHUNK];
-        private long at;
+        private final InputStream gzip = new GZIPInputStream(new RawInputStream(), CHUNK_BYTES);
+        private final byte[] chunk = new byte[CHUNK_BYTES];
+        private long uncompressedPosition;
 
         Cursor() throws IOException {}
 
         int read(long position, ByteBuffer into) throws IOException {
             while (true) {
-                boolean skips = at < position;
-                int read = unpacked.read(chunk, 0, (int) Math.min(CHUNK, skips ? position - at : into.remaining()));
+                boolean skips = uncompressedPosition < position;
+                int read = gzip.read(chunk, 0, (int)
+                        Math.min(CHUNK_BYTES, skips ? position - uncompressedPosition : into.remaining()));
                 if (read < 0) {
                     return -1;
                 }
-                at += read;
+                uncompressedPosition += read;
                 if (!skips) {
                     into.put(chunk, 0, read);
                     return read;
@@ -267,8 +270,8 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
     }
 
     /** The file as it is on the disk. All cursors share the channel, so each has its own position. */
-    private final class PackedBytes extends InputStream {
-        private long at;
+    private final class RawInputStream extends InputStream {
+        private long filePosition;
 
         @Override
         public int read() throws IOException {
@@ -278,15 +281,15 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
 
         @Override
         public int read(byte[] into, int from, int length) throws IOException {
-            int read = channel.read(ByteBuffer.wrap(into, from, length), at);
-            at += Math.max(0, read);
+            int read = channel.read(ByteBuffer.wrap(into, from, length), filePosition);
+            filePosition += Math.max(0, read);
             return read;
         }
 
-        /** The JDK looks for a further member of the file only if this is not 0. */
+        /** GZIPInputStream looks for a further gzip member only if this is not 0. */
         @Override
         public int available() throws IOException {
-            return (int) Math.min(CHUNK, Math.max(0, channel.size() - at));
+            return (int) Math.min(CHUNK_BYTES, Math.max(0, channel.size() - filePosition));
         }
     }
 }

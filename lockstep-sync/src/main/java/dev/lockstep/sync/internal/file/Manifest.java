@@ -21,18 +21,18 @@ import java.util.regex.Pattern;
  */
 public record Manifest(List<Entry> entries) {
 
-    private static final int MOST_BYTES = 16 << 20;
-    private static final Pattern WORD = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*+)\"|'([^']*)'|(\\S+)");
+    private static final int MAX_FILE_BYTES = 16 << 20;
+    private static final Pattern TOKEN = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*+)\"|'([^']*)'|(\\S+)");
     private static final Pattern ESCAPE = Pattern.compile("\\\\(?:x(\\p{XDigit}{2})|(.))");
 
-    /** @param pairs all of its line, such as {@code seq} and {@code startoffset} */
-    public record Entry(String file, boolean isBase, Map<String, String> pairs) {}
+    /** @param attributes all name-value pairs of the line, such as {@code seq} and {@code startoffset} */
+    public record Entry(String file, boolean isBase, Map<String, String> attributes) {}
 
     /** @throws OperatorNeededException if it cannot be read, or is no manifest */
     public static Manifest read(Path path) {
         try (DataFile file = DataFile.open(path)) {
-            byte[] bytes = file.bytes(0, 64 << 10);
-            return parse(path, bytes.length < 64 << 10 ? bytes : file.bytes(0, MOST_BYTES));
+            byte[] bytes = file.readBytes(0, 64 << 10);
+            return parse(path, bytes.length < 64 << 10 ? bytes : file.readBytes(0, MAX_FILE_BYTES));
         } catch (IOException e) {
             throw DataFile.unreadable(path, e);
         }
@@ -42,27 +42,27 @@ public record Manifest(List<Entry> entries) {
     public static Manifest parse(Path path, byte[] bytes) {
         List<Entry> entries = new ArrayList<>();
         Set<String> files = new HashSet<>();
-        int number = 0;
-        for (String line : text(bytes).lines().map(String::strip).toList()) {
-            number++;
+        int lineNumber = 0;
+        for (String line : decode(bytes).lines().map(String::strip).toList()) {
+            lineNumber++;
             if (line.isEmpty() || line.startsWith("#")) {
                 continue;
             }
-            Map<String, String> pairs = pairs(line);
-            String file = pairs.getOrDefault("file", "");
-            String type = pairs.getOrDefault("type", "").toLowerCase(Locale.ROOT);
+            Map<String, String> attributes = parseAttributes(line);
+            String file = attributes.getOrDefault("file", "");
+            String type = attributes.getOrDefault("type", "").toLowerCase(Locale.ROOT);
             if (file.isEmpty() || !type.matches("[bhi]")) {
-                throw wrong(path, number, "is not of the form 'file NAME seq N type b|h|i'");
+                throw invalidLine(path, lineNumber, "is not of the form 'file NAME seq N type b|h|i'");
             }
             if (file.matches("(?s).*[/\\\\\\x00].*|\\.\\.?")) {
-                throw wrong(path, number, "has a path; expected the name of a file in the same folder");
+                throw invalidLine(path, lineNumber, "has a path; expected the name of a file in the same folder");
             }
             if (files.contains(file) || (type.equals("b") && !entries.isEmpty() && entries.get(0).isBase)) {
-                throw wrong(path, number, "repeats a file, or names a second base");
+                throw invalidLine(path, lineNumber, "repeats a file, or names a second base");
             }
-            if (!type.equals("h")) { // a rewrite has replaced those of the history
+            if (!type.equals("h")) { // history files have been replaced by an AOF rewrite
                 files.add(file);
-                entries.add(type.equals("b") ? 0 : entries.size(), new Entry(file, type.equals("b"), pairs));
+                entries.add(type.equals("b") ? 0 : entries.size(), new Entry(file, type.equals("b"), attributes));
             }
         }
         if (entries.isEmpty()) {
@@ -73,22 +73,24 @@ public record Manifest(List<Entry> entries) {
     }
 
     /** An editor may have saved it with a byte order mark. */
-    private static String text(byte[] bytes) {
-        boolean wide = bytes.length > 1 && (bytes[0] ^ bytes[1]) == 1 && (bytes[0] & 0xfe) == 0xfe;
-        return new String(bytes, wide ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8).replaceFirst("^\uFEFF", "");
+    private static String decode(byte[] bytes) {
+        boolean isUtf16 = bytes.length > 1 && (bytes[0] ^ bytes[1]) == 1 && (bytes[0] & 0xfe) == 0xfe;
+        return new String(bytes, isUtf16 ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8)
+                .replaceFirst("^\uFEFF", "");
     }
 
-    private static Map<String, String> pairs(String line) {
-        List<String> words = WORD.matcher(line)
+    private static Map<String, String> parseAttributes(String line) {
+        List<String> tokens = TOKEN.matcher(line)
                 .results()
-                .map(word ->
-                        word.group(1) != null ? unescaped(word.group(1)) : word.group(word.group(2) != null ? 2 : 3))
+                .map(token -> token.group(1) != null
+                        ? unescaped(token.group(1))
+                        : token.group(token.group(2) != null ? 2 : 3))
                 .toList();
-        Map<String, String> pairs = new HashMap<>();
-        for (int i = 0; words.size() % 2 == 0 && i < words.size(); i += 2) {
-            pairs.put(words.get(i).toLowerCase(Locale.ROOT), words.get(i + 1));
+        Map<String, String> attributes = new HashMap<>();
+        for (int i = 0; tokens.size() % 2 == 0 && i < tokens.size(); i += 2) {
+            attributes.put(tokens.get(i).toLowerCase(Locale.ROOT), tokens.get(i + 1));
         }
-        return Map.copyOf(pairs);
+        return Map.copyOf(attributes);
     }
 
     /** A server writes each byte beyond ASCII as {@code \xHH}. */
@@ -101,8 +103,8 @@ public record Manifest(List<Entry> entries) {
         return new String(bytes.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
     }
 
-    private static OperatorNeededException wrong(Path path, int line, String what) {
+    private static OperatorNeededException invalidLine(Path path, int line, String problem) {
         return new OperatorNeededException(
-                "Line " + line + " of " + path + " " + what + ". Correct it, or take another copy of the folder");
+                "Line " + line + " of " + path + " " + problem + ". Correct it, or take another copy of the folder");
     }
 }

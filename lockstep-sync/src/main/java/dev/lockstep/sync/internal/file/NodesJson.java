@@ -10,50 +10,57 @@ import java.util.regex.Pattern;
 /** The list of nodes that {@code redis-cli --cluster backup} writes beside the snapshots of a cluster's primaries. */
 final class NodesJson {
 
-    static final String FILE = "nodes.json";
+    static final String FILE_NAME = "nodes.json";
 
-    private static final int MOST_BYTES = 4 << 20;
+    private static final int MAX_FILE_BYTES = 4 << 20;
 
-    /** A primary in that list, whose fields always have this order. The file name of its snapshot has its ID. */
-    private static final Pattern NODE = Pattern.compile("\"name\":\\s*+\"(\\p{XDigit}{40})\",\\s*+"
+    /**
+     * Matches a primary, whose fields always have this order. Groups: 1 node ID (which is part of its snapshot's file name), 2 host, 3
+     * port, 4 slot count.
+     */
+    private static final Pattern PRIMARY_ENTRY = Pattern.compile("\"name\":\\s*+\"(\\p{XDigit}{40})\",\\s*+"
             + "\"host\":\\s*+\"([^\"]*+)\",\\s*+\"port\":\\s*+(\\d++),\\s*+\"replicate\":\\s*+null,\\s*+"
             + "\"slots\":[^\"]*+\"slots_count\":\\s*+(\\d++)");
 
     private NodesJson() {}
 
     /** A sentence for each primary with slots that has none of these files. */
-    static List<String> lacking(Path list, List<ServerFiles> found) {
-        try (DataFile file = DataFile.open(list)) {
-            String text = new String(file.bytes(0, MOST_BYTES), StandardCharsets.UTF_8);
-            return lacking(list, NODE.matcher(text).results().toList(), found);
+    static List<String> describeMissingShards(Path nodesFile, List<ServerFiles> servers) {
+        try (DataFile file = DataFile.open(nodesFile)) {
+            String text = new String(file.readBytes(0, MAX_FILE_BYTES), StandardCharsets.UTF_8);
+            return describeMissingShards(
+                    nodesFile, PRIMARY_ENTRY.matcher(text).results().toList(), servers);
         } catch (IOException e) {
-            return List.of(DataFile.unreadable(list, e).getMessage() + ". So a shard may be missing unnoticed");
+            return List.of(DataFile.unreadable(nodesFile, e).getMessage() + ". So a shard may be missing unnoticed");
         }
     }
 
-    private static List<String> lacking(Path list, List<MatchResult> primaries, List<ServerFiles> found) {
-        List<MatchResult> lacking = primaries.stream()
-                .filter(node -> !node.group(4).equals("0") && found.stream().noneMatch(files -> isOf(node, files)))
+    private static List<String> describeMissingShards(
+            Path nodesFile, List<MatchResult> primaries, List<ServerFiles> servers) {
+        List<MatchResult> missing = primaries.stream()
+                .filter(node ->
+                        !node.group(4).equals("0") && servers.stream().noneMatch(files -> isSnapshotOf(node, files)))
                 .toList();
-        long renamed = found.stream()
-                .filter(files -> primaries.stream().noneMatch(node -> isOf(node, files)))
+        long renamedFiles = servers.stream()
+                .filter(files -> primaries.stream().noneMatch(node -> isSnapshotOf(node, files)))
                 .count();
-        if (lacking.size() <= renamed) {
+        if (missing.size() <= renamedFiles) {
             return List.of();
         }
-        String cure = ". Take another copy of the folder";
-        if (renamed > 0) {
-            return List.of(list + " lists " + (found.size() - renamed + lacking.size())
-                    + " shards, but its folder has the files of only " + found.size() + cure);
+        String advice = ". Take another copy of the folder";
+        if (renamedFiles > 0) {
+            return List.of(nodesFile + " lists " + (servers.size() - renamedFiles + missing.size())
+                    + " shards, but its folder has the files of only " + servers.size() + advice);
         }
-        return lacking.stream()
-                .map(node -> list + " lists the shard " + node.group(2) + ":" + node.group(3) + " with " + node.group(4)
-                        + " slots, but its snapshot is missing; expected a name that ends with " + node.group(1)
-                        + ".rdb" + cure)
+        return missing.stream()
+                .map(node ->
+                        nodesFile + " lists the shard " + node.group(2) + ":" + node.group(3) + " with " + node.group(4)
+                                + " slots, but its snapshot is missing; expected a name that ends with " + node.group(1)
+                                + ".rdb" + advice)
                 .toList();
     }
 
-    private static boolean isOf(MatchResult node, ServerFiles files) {
+    private static boolean isSnapshotOf(MatchResult node, ServerFiles files) {
         return files.name().toString().contains(node.group(1));
     }
 }

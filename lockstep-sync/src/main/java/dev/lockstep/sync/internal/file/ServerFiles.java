@@ -8,13 +8,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files that together hold the data of one server.
+ * The RDB and AOF files that together hold the data of one server.
  *
- * @param name the file or the manifest, for messages
- * @param parts in the order in which a server loads them
- * @param slots of the keys that count; null if all do. Shards of a backup share the slots that were moving
- * @param importing those of its slots that it did not own yet. A key that their owner has too is taken from the owner
- * @param secretNames that its server had for commands, which the files have under their true names
+ * @param name the single file or the manifest, for messages
+ * @param parts the files, in load order
+ * @param slots the slots whose keys are loaded; null for all. In a backup, a migrating slot belongs to two shards
+ * @param importing those slots that the server did not own yet. If the owner has the same key, the owner's wins
+ * @param secretNames the server's {@code rename-command} names; the files use the standard names
  */
 public record ServerFiles(
         Path name, List<Part> parts, @Nullable BitSet slots, BitSet importing, Set<String> secretNames) {
@@ -24,11 +24,11 @@ public record ServerFiles(
     }
 
     /**
-     * A snapshot, commands, or a snapshot with commands after it.
+     * One file: a snapshot, commands, or a snapshot followed by commands.
      *
-     * @param path where it is, or its name without {@code .gz}
-     * @param length how many of its unpacked bytes count; {@link #WHOLE} if all do
-     * @param sha256 of all its unpacked bytes; null if none was noted
+     * @param path its path, possibly without the {@code .gz} suffix
+     * @param length how many uncompressed bytes to use; {@link #WHOLE} for all
+     * @param sha256 the expected hash of the whole uncompressed file; null if unknown
      */
     public record Part(Path path, long length, @Nullable String sha256) {
         public static final long WHOLE = Long.MAX_VALUE;
@@ -46,7 +46,7 @@ public record ServerFiles(
                         .map(entry -> new Part(
                                 manifest.resolveSibling(entry.file()),
                                 Part.WHOLE,
-                                entry.pairs().get("sha256")))
+                                entry.attributes().get("sha256")))
                         .toList(),
                 null);
     }

@@ -9,9 +9,9 @@ public record DatabaseKey(int database, ByteBuffer name) {
         return new DatabaseKey(database, ByteBuffer.wrap(name));
     }
 
-    /** Whether this is one of the copy's {@link OwnKeys}. */
-    public boolean isOwn() {
-        return database == 0 && OwnKeys.has(name);
+    /** Whether this is one of the keys in which a copy stores its own state. */
+    public boolean isMetadataKey() {
+        return database == 0 && MetadataKeys.isMetadataKey(name);
     }
 
     public byte[] bytes() {
@@ -22,6 +22,6 @@ public record DatabaseKey(int database, ByteBuffer name) {
 
     @Override
     public String toString() {
-        return "key '" + KeyText.brief(bytes()) + "' (database " + database + ")";
+        return "key '" + KeyText.abbreviate(bytes()) + "' (database " + database + ")";
     }
 }

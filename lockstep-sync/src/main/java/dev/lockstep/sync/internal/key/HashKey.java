@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.key;
 
-/** The secret key of all hashes that one run compares. */
+/** The secret 128-bit key of a {@link SipHash}. Hashes are comparable only if they use the same key. */
 public record HashKey(long first, long second) {
 
-    public SipHash hash() {
+    public SipHash newHasher() {
         return new SipHash(first, second);
     }
 }

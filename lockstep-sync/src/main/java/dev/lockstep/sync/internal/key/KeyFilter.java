@@ -29,9 +29,9 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
         return include.isEmpty() && exclude.isEmpty();
     }
 
-    /** Whether the patterns select a key. One that a load is still building counts by its real name. */
+    /** Whether the patterns select a key. A key under a load's temporary name is matched by its final name. */
     public boolean matchesRealName(byte[] key) {
-        byte[] real = Staging.realName(key);
+        byte[] real = Staging.finalNameOf(key);
         return real == key ? matches(key) : matchesRealName(real);
     }
 
@@ -40,13 +40,13 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
                 && exclude.stream().noneMatch(glob -> glob.matches(key));
     }
 
-    /** Whether the patterns select a key, and it is none of the copy's own. */
-    public boolean takes(byte[] key) {
-        return !OwnKeys.has(ByteBuffer.wrap(key)) && matchesRealName(key);
+    /** Whether the patterns select a key, and it is not one of a copy's metadata keys. */
+    public boolean selectsUserKey(byte[] key) {
+        return !MetadataKeys.isMetadataKey(ByteBuffer.wrap(key)) && matchesRealName(key);
     }
 
     /** The pattern for {@code SCAN MATCH}; null unless there is exactly one include pattern. */
-    public byte @Nullable [] match() {
+    public byte @Nullable [] scanPattern() {
         return include.size() == 1 ? include.get(0).bytes() : null;
     }
 }

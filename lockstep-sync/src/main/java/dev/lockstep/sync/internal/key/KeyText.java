@@ -9,7 +9,7 @@ import java.util.Arrays;
 public final class KeyText {
 
     /** How many bytes of a key a message shows. */
-    private static final int BRIEF = 100;
+    private static final int MAX_SHOWN_BYTES = 100;
 
     private KeyText() {}
 
@@ -28,20 +28,20 @@ public final class KeyText {
     }
 
     /** For use between single quotes in a message: the beginning of a key, and its length if it was cut. */
-    public static String brief(byte[] key) {
-        return brief(key, 0, key.length);
+    public static String abbreviate(byte[] key) {
+        return abbreviate(key, 0, key.length);
     }
 
     /** The same for a key within an array. */
-    public static String brief(byte[] data, int from, int length) {
-        if (length <= BRIEF) {
+    public static String abbreviate(byte[] data, int from, int length) {
+        if (length <= MAX_SHOWN_BYTES) {
             return quotable(data, from, from + length);
         }
-        int end = from + BRIEF;
+        int end = from + MAX_SHOWN_BYTES;
         while (end > from && (data[end] & 0xc0) == 0x80) {
-            end--; // not in the middle of a letter
+            end--; // do not split a UTF-8 sequence
         }
-        return quotable(data, from, end > from ? end : from + BRIEF) + "… (" + length + " bytes)";
+        return quotable(data, from, end > from ? end : from + MAX_SHOWN_BYTES) + "… (" + length + " bytes)";
     }
 
     private static String quotable(byte[] data, int from, int to) {
@@ -49,29 +49,29 @@ public final class KeyText {
     }
 
     private static String escaped(String text, int lastPrintable) {
-        StringBuilder shown = new StringBuilder(text.length());
-        text.codePoints().forEach(point -> {
-            if (point == '\\' || point > lastPrintable || !isPrintable(point)) {
-                escape(shown, point, lastPrintable);
+        StringBuilder out = new StringBuilder(text.length());
+        text.codePoints().forEach(codePoint -> {
+            if (codePoint == '\\' || codePoint > lastPrintable || !isPrintable(codePoint)) {
+                escape(out, codePoint, lastPrintable);
             } else {
-                shown.appendCodePoint(point);
+                out.appendCodePoint(codePoint);
             }
         });
-        return shown.toString();
+        return out.toString();
     }
 
-    private static void escape(StringBuilder shown, int point, int lastPrintable) {
+    private static void escape(StringBuilder out, int codePoint, int lastPrintable) {
         byte[] bytes = lastPrintable < 0x80
-                ? new byte[] {(byte) point}
-                : new String(Character.toChars(point)).getBytes(StandardCharsets.UTF_8);
+                ? new byte[] {(byte) codePoint}
+                : new String(Character.toChars(codePoint)).getBytes(StandardCharsets.UTF_8);
         for (byte next : bytes) {
-            shown.append(String.format("\\x%02x", next));
+            out.append(String.format("\\x%02x", next));
         }
     }
 
     /** False for characters that move the cursor, change the writing direction or are invisible. */
-    private static boolean isPrintable(int point) {
-        return switch (Character.getType(point)) {
+    private static boolean isPrintable(int codePoint) {
+        return switch (Character.getType(codePoint)) {
             case Character.CONTROL,
                     Character.FORMAT,
                     Character.SURROGATE,

@@ -50,14 +50,14 @@ public final class SipHash {
     /** Hashes the remaining bytes of a buffer, without changing its position. */
     public void add(ByteBuffer bytes) {
         boolean reversed = bytes.order() == ByteOrder.BIG_ENDIAN;
-        int at = bytes.position();
+        int index = bytes.position();
         int end = bytes.limit();
-        for (; end - at >= 8; at += 8) {
-            long word = bytes.getLong(at);
+        for (; end - index >= 8; index += 8) {
+            long word = bytes.getLong(index);
             add(reversed ? Long.reverseBytes(word) : word);
         }
-        for (; at < end; at++) {
-            add(bytes.get(at));
+        for (; index < end; index++) {
+            add(bytes.get(index));
         }
     }
 

@@ -7,7 +7,7 @@ import java.nio.charset.StandardCharsets;
 public final class SlotTags {
 
     private static final int RADIX = 36;
-    private static final String[] TAGS = find();
+    private static final String[] TAGS = computeTags();
 
     private SlotTags() {}
 
@@ -17,15 +17,15 @@ public final class SlotTags {
     }
 
     /** The first numbers that hit each slot: three or four letters and digits. */
-    private static String[] find() {
+    private static String[] computeTags() {
         String[] tags = new String[KeySlot.COUNT];
-        int left = tags.length;
-        for (int number = 0; left > 0; number++) {
+        int remaining = tags.length;
+        for (int number = 0; remaining > 0; number++) {
             String tag = Integer.toString(number, RADIX);
             int slot = KeySlot.of(tag.getBytes(StandardCharsets.US_ASCII));
             if (tags[slot] == null) {
                 tags[slot] = tag;
-                left--;
+                remaining--;
             }
         }
         return tags;

@@ -9,108 +9,111 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Says which keys a load builds under private names, each in the slot of its real name. Immutable.
+ * Decides which keys a load of files builds under temporary (staged) names before renaming them. A staged name is in the same slot as the
+ * final name. Immutable.
  *
- * <p>Such a name is {@code lockstep:load:{TAG}}, a {@link Kind}'s mark, and the real name. These keys are none of the {@link OwnKeys}:
- * a copy or a backup of the target needs them, to follow the command that gives them their real names.
+ * <p>It consists of {@code lockstep:load:{TAG}}, the marker of a {@link Kind}, and the final name. Staged keys are not
+ * {@link MetadataKeys}: a copy or backup of the target needs them to replay the final rename.
  *
  * @param sharded whether the target is a cluster
- * @param all whether the target's keys are to be left alone
- * @param shared the slots of the source that several of its shards have keys of
- * @param parts whether the files have values that a copy built under its own keys
+ * @param stagesAllKeys whether every key is staged, so that the target's existing keys stay untouched ({@code --existing keep})
+ * @param sharedSlots the source slots in which several shards have keys
+ * @param includesTempKeys whether the files have values that a copy built under its temporary metadata keys
  */
-public record Staging(boolean sharded, boolean all, BitSet shared, boolean parts) {
+public record Staging(boolean sharded, boolean stagesAllKeys, BitSet sharedSlots, boolean includesTempKeys) {
 
     public static final Staging NONE = new Staging(false, false, new BitSet(), false);
     public static final String PREFIX = "lockstep:load:{";
 
-    private static final byte[] BEGINNING = PREFIX.getBytes(StandardCharsets.US_ASCII);
-    private static final Pattern PART = Pattern.compile("\\}:(part(:\\d+)?|copy:\\d+)$");
+    private static final byte[] PREFIX_BYTES = PREFIX.getBytes(StandardCharsets.US_ASCII);
+    private static final Pattern TEMP_KEY_SUFFIX = Pattern.compile("\\}:(part(:\\d+)?|copy:\\d+)$");
 
-    /** Why a key has a private name. */
+    /** Why a key is staged. */
     public enum Kind {
-        /** It gets its real name at the end, unless the target has that key. */
+        /** It gets its final name at the end, if the target lacks that key. */
         MISSING(':'),
         /** Another shard may hold a key of this name. */
         SHARED('+'),
-        /** The files give it its real name. */
+        /** It is a copy's temporary key, which a later command in the files renames or reads. */
         PART('~'),
-        /** It is on its way to another database. */
+        /** It is being moved to another database, to emulate SWAPDB. */
         SWAPPED('^');
 
-        private final char mark;
+        private final char marker;
 
-        Kind(char mark) {
-            this.mark = mark;
+        Kind(char marker) {
+            this.marker = marker;
         }
     }
 
     public boolean isNone() {
-        return !all && !parts && shared.isEmpty();
+        return !stagesAllKeys && !includesTempKeys && sharedSlots.isEmpty();
     }
 
-    public Staging withParts() {
-        return new Staging(sharded, all, shared, true);
+    public Staging withTempKeys() {
+        return new Staging(sharded, stagesAllKeys, sharedSlots, true);
     }
 
     /** The staging that is left once the files of all shards are loaded. */
     public Staging afterShards() {
-        return new Staging(sharded, all, new BitSet(), false);
+        return new Staging(sharded, stagesAllKeys, new BitSet(), false);
     }
 
-    /** Whether this is one of the {@link OwnKeys} under which a copy builds a value, or keeps one during a transaction. */
-    public static boolean isPart(byte[] key) {
-        return OwnKeys.has(ByteBuffer.wrap(key))
-                && PART.matcher(new String(key, StandardCharsets.ISO_8859_1)).find();
+    /** Whether this is one of the {@link MetadataKeys} under which a copy builds a value, or keeps one during a transaction. */
+    public static boolean isCopyTempKey(byte[] key) {
+        return MetadataKeys.isMetadataKey(ByteBuffer.wrap(key))
+                && TEMP_KEY_SUFFIX
+                        .matcher(new String(key, StandardCharsets.ISO_8859_1))
+                        .find();
     }
 
-    /** Whether this key of the source is loaded although it is an own key of a copy. */
-    public boolean carries(byte[] source) {
-        return parts && isPart(source);
+    /** Whether this source key is loaded although it is a metadata key of a copy. */
+    public boolean loadsTempKey(byte[] source) {
+        return includesTempKeys && isCopyTempKey(source);
     }
 
     /** The name under which a key is loaded. */
-    byte[] name(byte[] source, byte[] real) {
-        if (carries(source)) {
-            return name(Kind.PART, source);
+    byte[] loadName(byte[] source, byte[] finalName) {
+        if (loadsTempKey(source)) {
+            return stagedName(Kind.PART, source);
         }
-        if (!shared.isEmpty() && shared.get(KeySlot.of(source))) {
-            return name(Kind.SHARED, real);
+        if (!sharedSlots.isEmpty() && sharedSlots.get(KeySlot.of(source))) {
+            return stagedName(Kind.SHARED, finalName);
         }
-        return all ? name(Kind.MISSING, real) : real;
+        return stagesAllKeys ? stagedName(Kind.MISSING, finalName) : finalName;
     }
 
-    public byte[] name(Kind kind, byte[] real) {
-        String tag = SlotTags.of(sharded ? KeySlot.of(real) : 0);
-        byte[] head = (PREFIX + tag + "}" + kind.mark).getBytes(StandardCharsets.US_ASCII);
-        return ByteBuffer.allocate(head.length + real.length)
+    public byte[] stagedName(Kind kind, byte[] finalName) {
+        String tag = SlotTags.of(sharded ? KeySlot.of(finalName) : 0);
+        byte[] head = (PREFIX + tag + "}" + kind.marker).getBytes(StandardCharsets.US_ASCII);
+        return ByteBuffer.allocate(head.length + finalName.length)
                 .put(head)
-                .put(real)
+                .put(finalName)
                 .array();
     }
 
-    /** Null if this is no private name. */
-    public static @Nullable Kind kind(byte[] name) {
-        int at = mark(name);
-        return at < 0
+    /** Returns null if this is not a staged name. */
+    public static @Nullable Kind kindOf(byte[] name) {
+        int index = markerIndex(name);
+        return index < 0
                 ? null
                 : Arrays.stream(Kind.values())
-                        .filter(kind -> kind.mark == name[at])
+                        .filter(kind -> kind.marker == name[index])
                         .findFirst()
                         .orElse(null);
     }
 
-    /** The same array if this is no private name. */
-    public static byte[] realName(byte[] name) {
-        return kind(name) == null ? name : Arrays.copyOfRange(name, mark(name) + 1, name.length);
+    /** Returns the same array if this is not a staged name. */
+    public static byte[] finalNameOf(byte[] name) {
+        return kindOf(name) == null ? name : Arrays.copyOfRange(name, markerIndex(name) + 1, name.length);
     }
 
-    private static int mark(byte[] name) {
-        int length = BEGINNING.length;
-        if (name.length > length && Arrays.equals(name, 0, length, BEGINNING, 0, length)) {
-            for (int at = length; at + 1 < name.length; at++) {
-                if (name[at] == '}') {
-                    return at + 1;
+    private static int markerIndex(byte[] name) {
+        int length = PREFIX_BYTES.length;
+        if (name.length > length && Arrays.equals(name, 0, length, PREFIX_BYTES, 0, length)) {
+            for (int index = length; index + 1 < name.length; index++) {
+                if (name[index] == '}') {
+                    return index + 1;
                 }
             }
         }

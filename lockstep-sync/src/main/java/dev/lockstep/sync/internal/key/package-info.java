@@ -1,8 +1,4 @@
-/**
- * A key as bytes: its slot, its hash, its text, and the patterns that it fits.
- *
- * <p>Knows no command.
- */
+/** Redis keys as bytes: slots, hashing, display, glob patterns and name mapping. Independent of commands. */
 @NullMarked
 package dev.lockstep.sync.internal.key;
 

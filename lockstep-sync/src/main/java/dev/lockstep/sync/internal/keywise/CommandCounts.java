@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.ChangeDetection;
@@ -9,19 +9,20 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * How often a server has run each command, also within scripts. The counts reveal changes that no feed reports. Immutable.
+ * A sample of {@code INFO commandstats}, which includes commands run by scripts. Comparing two samples reveals changes that the change feed
+ * (client tracking or keyspace notifications) does not report. Immutable.
  *
- * @param calls by names such as {@code xack} or {@code xgroup|create}; empty if the server does not count
+ * @param calls by command name, such as {@code xack} or {@code xgroup|create}; empty if the server has no statistics
  */
 record CommandCounts(Map<String, Long> calls) {
 
-    static final CommandWords INFO = CommandWords.of("INFO", "commandstats");
+    static final RespCommand INFO = RespCommand.of("INFO", "commandstats");
 
-    /** Any other command of streams, also one of a later release, may change a consumer group without a report. */
+    /** Any other stream command, including future ones, may change a consumer group without a notification. */
     private static final Set<String> HARMLESS_TO_GROUPS =
             Set.of("xadd", "xdel", "xtrim", "xlen", "xrange", "xrevrange", "xread", "xinfo", "xpending");
 
-    private static final Set<String> CHANGE_FUNCTIONS =
+    private static final Set<String> FUNCTION_WRITE_COMMANDS =
             Set.of("function|load", "function|delete", "function|flush", "function|restore");
 
     /** What may have changed although no feed reported it. */
@@ -38,12 +39,12 @@ record CommandCounts(Map<String, Long> calls) {
         return new CommandCounts(CommandStats.calls(info.info().text()));
     }
 
-    boolean areKnown() {
+    boolean areAvailable() {
         return !calls.isEmpty();
     }
 
     /** What the commands since an earlier reading of the same server may have changed, beyond what this kind of feed reports. */
-    Set<Unreported> since(CommandCounts before, ChangeDetection.Kind feed) {
+    Set<Unreported> unreportedChangesSince(CommandCounts before, ChangeDetection.Kind feed) {
         if (wereReset(before)) {
             return Set.of(Unreported.EVERYTHING);
         }
@@ -60,7 +61,7 @@ record CommandCounts(Map<String, Long> calls) {
                     unreported.add(Unreported.STREAMS);
                 } else if (command.equals("pfcount") && feed != ChangeDetection.Kind.TRACKING) {
                     unreported.add(Unreported.HYPERLOGLOGS);
-                } else if (CHANGE_FUNCTIONS.contains(name)) {
+                } else if (FUNCTION_WRITE_COMMANDS.contains(name)) {
                     unreported.add(Unreported.FUNCTIONS);
                 }
             }
@@ -70,8 +71,8 @@ record CommandCounts(Map<String, Long> calls) {
 
     /** {@code CONFIG RESETSTAT} hides the commands before it. It shows in a count that has fallen, at least that of our own INFO. */
     private boolean wereReset(CommandCounts before) {
-        return areKnown() != before.areKnown()
+        return areAvailable() != before.areAvailable()
                 || before.calls.entrySet().stream()
-                        .anyMatch(each -> calls.getOrDefault(each.getKey(), 0L) < each.getValue());
+                        .anyMatch(entry -> calls.getOrDefault(entry.getKey(), 0L) < entry.getValue());
     }
 }

@@ -5,14 +5,17 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** The share of each primary's time that reading large keys again may take. Pure; thread-safe. */
+/**
+ * Limits the share of each source primary's time that is spent on repeated DUMPs of large keys. After each read, the primary gets a
+ * cooldown proportional to the time that the read took. Thread-safe.
+ */
 final class DumpBudget {
 
-    /* A read is allowed by an estimate, and paid afterwards by the time that it took. So a key of any size gets its turn, and a wrong
+    /* A read is admitted by an estimate, and charged afterwards by its measured time. So a key of any size gets its turn, and a wrong
      * estimate does not change the share. */
 
-    /** A primary saves up this much unused time. A distant copy has few turns, and must read several keys in each. */
-    private static final long MOST_SAVED = TimeUnit.SECONDS.toNanos(1);
+    /** The most unused time that a primary accumulates. A high-latency copy has few iterations, and must read several keys in each. */
+    private static final long MAX_CREDIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** Admits the keys of one batch, one after another. */
     interface Allowance {
@@ -20,26 +23,26 @@ final class DumpBudget {
         boolean admits(String shard, long bytes);
     }
 
-    private final Map<String, Long> restsUntil = new HashMap<>();
+    private final Map<String, Long> cooldownEndByShard = new HashMap<>();
 
-    Allowance allowance(long now) {
-        Map<String, Long> left = new HashMap<>();
+    Allowance allowance(long nowNanos) {
+        Map<String, Long> creditByShard = new HashMap<>();
         return (shard, bytes) -> {
-            long saved = left.computeIfAbsent(shard, first -> now - restsUntil(shard, now));
-            left.put(shard, saved - DumpCost.restNanos(DumpCost.estimatedNanos(bytes)));
-            return saved >= 0;
+            long creditNanos =
+                    creditByShard.computeIfAbsent(shard, ignored -> nowNanos - cooldownEndNanos(shard, nowNanos));
+            creditByShard.put(shard, creditNanos - DumpCost.cooldownNanos(DumpCost.estimatedNanos(bytes)));
+            return creditNanos >= 0;
         };
     }
 
-    /** When the shard's latest rest has ended or will end, but not further back than it can save. */
-    synchronized long restsUntil(String shard, long now) {
-        long earliest = now - MOST_SAVED;
-        long until = restsUntil.getOrDefault(shard, earliest);
-        return until - earliest < 0 ? earliest : until;
+    /** When the shard's cooldown ends or ended, but at most {@link #MAX_CREDIT_NANOS} ago. */
+    synchronized long cooldownEndNanos(String shard, long nowNanos) {
+        long earliestNanos = nowNanos - MAX_CREDIT_NANOS;
+        long endNanos = cooldownEndByShard.getOrDefault(shard, earliestNanos);
+        return endNanos - earliestNanos < 0 ? earliestNanos : endNanos;
     }
 
-    /** @param began when the read was admitted */
-    synchronized void pay(String shard, long workNanos, long began) {
-        restsUntil.put(shard, restsUntil(shard, began) + DumpCost.restNanos(workNanos));
+    synchronized void charge(String shard, long workNanos, long admittedAtNanos) {
+        cooldownEndByShard.put(shard, cooldownEndNanos(shard, admittedAtNanos) + DumpCost.cooldownNanos(workNanos));
     }
 }

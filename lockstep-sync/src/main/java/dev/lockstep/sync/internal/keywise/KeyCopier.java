@@ -1,17 +1,17 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.apply.ValueWriter;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Pending;
 import dev.lockstep.sync.internal.keywise.ValueReader.Value;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.StuckKeys;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.LargeKeyFailures;
 import dev.lockstep.sync.internal.source.DumpCost;
-import dev.lockstep.sync.internal.source.WholeValues;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.source.ValueSizeLimit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -22,154 +22,171 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 
-/** Makes single keys of the target equal to the source's, as fast as the user allows. Confined to one thread. */
+/**
+ * Copies batches of keys from source to target with DUMP and RESTORE, within the user's rate limit, and skips values that have not changed.
+ * Keys come from change notifications (dirty keys) or from a full scan. Confined to one thread.
+ *
+ * <p>For streams and HyperLogLogs it also reads a summary: a cheap reply that later reveals unreported changes.
+ */
 final class KeyCopier {
 
     /** The values of one pipeline wait in the source's output buffer, so their size is limited. */
-    private static final long PIPELINE_BYTES = 4 << 20;
+    private static final long MAX_PIPELINE_BYTES = 4 << 20;
 
     /** The size that is assumed of a key if the source does not report it. */
-    private static final long UNKNOWN_BYTES = 128 << 10;
+    private static final long ASSUMED_VALUE_BYTES = 128 << 10;
 
-    /** A smaller stream is read once more to get its first summary, which costs less than asking each key for its type. */
-    private static final long TYPED_BYTES = 4 << 10;
+    /** Only larger keys get a TYPE query. A smaller stream is simply read once more to get its first summary, which costs less. */
+    private static final long TYPE_CHECK_MIN_BYTES = 4 << 10;
 
     /** A server does not count the time that it takes to send a reply. */
     private static final long SENDING_NANOS_PER_BYTE = 1;
 
     /** What to do with a large key that has been read before. */
-    enum Large {
-        /** Leave it unread, since it must rest first. */
-        REST,
-        /** It has rested: read it, and measure the source's work. */
+    enum LargeKeyMode {
+        /** Do not read it yet: repeated reads of large keys are throttled. */
+        DEFER,
+        /** Read it, and measure the cost to the source. */
         MEASURE,
         READ
     }
 
     /**
-     * The source's work on one key.
+     * The time that the source spent reading one key.
      *
      * @param differed whether the target had to be written to
      */
-    record Work(DatabaseKey key, String shard, long nanos, boolean differed) {}
+    record ReadCost(DatabaseKey key, String shard, long nanos, boolean differed) {}
 
     /**
-     * @param unread the keys that could not be read at this moment
-     * @param changed the keys that have certainly changed, in a way that a feed should have reported
-     * @param resting the keys that {@link Large#REST} has left unread, with their sizes
-     * @param work what {@link Large#MEASURE} has found
+     * @param unread the keys that could not be read right now
+     * @param changed the keys that have certainly changed, in a way that a change feed should have reported
+     * @param deferred the keys skipped by {@link LargeKeyMode#DEFER}, with their sizes
+     * @param costs the results of {@link LargeKeyMode#MEASURE}
      */
     record Outcome(
-            List<DatabaseKey> unread, List<DatabaseKey> changed, Map<DatabaseKey, Long> resting, List<Work> work) {}
+            List<DatabaseKey> unread,
+            List<DatabaseKey> changed,
+            Map<DatabaseKey, Long> deferred,
+            List<ReadCost> costs) {}
 
     private final ValueReader reader;
     private final ValueWriter writer;
     private final CopyContext context;
-    private final KeywiseCopier.Setup setup;
-    private final Digests digests;
+    private final KeywiseCopier.SharedState setup;
+    private final WrittenValueDigests digests;
     private final SilentlyChangingKeys silentKeys;
-    private final ReadPace pace;
-    private final StuckKeys stuck;
+    private final BatchPacer pacer;
+    private final LargeKeyFailures stuckKeys;
 
     KeyCopier(
             ValueReader reader,
             ValueWriter writer,
-            KeywiseCopier.Setup setup,
-            Share share,
+            KeywiseCopier.SharedState setup,
+            WorkerPartition partition,
             SilentlyChangingKeys silentKeys,
-            ReadPace pace) {
+            BatchPacer pacer) {
         this.reader = reader;
         this.writer = writer;
         this.context = setup.context();
         this.setup = setup;
-        this.digests = new Digests(share.of(setup.heapBytes() / 8), context.newHash());
+        this.digests = new WrittenValueDigests(partition.fractionOf(setup.heapBytes() / 8), context.newHash());
         this.silentKeys = silentKeys;
-        this.pace = pace;
-        this.stuck = context.stuckKeys();
+        this.pacer = pacer;
+        this.stuckKeys = context.stuckKeys();
     }
 
     /**
-     * After an exception this object is of no further use, because its digests are ahead of the target.
+     * Copies keys. After an exception this object must be discarded, because its digests are ahead of the target.
      *
-     * @param marked true if the keys come from marks, false if from a round
+     * @param areDirty true if the keys come from change notifications, false if from a scan
      */
-    Outcome copy(List<DatabaseKey> wanted, boolean marked, Large large)
+    Outcome copy(List<DatabaseKey> requested, boolean areDirty, LargeKeyMode mode)
             throws RetryLaterException, InterruptedException {
-        return copy(wanted, marked, large, key -> false);
+        return copy(requested, areDirty, mode, key -> false);
     }
 
-    /** @param onlyIfWritten whether the target can have this key only if this object has written it */
-    Outcome copy(List<DatabaseKey> wanted, boolean marked, Large large, Predicate<DatabaseKey> onlyIfWritten)
+    /** @param existsOnlyIfWritten whether the target can have this key only if this object has written it */
+    Outcome copy(
+            List<DatabaseKey> requested,
+            boolean areDirty,
+            LargeKeyMode mode,
+            Predicate<DatabaseKey> existsOnlyIfWritten)
             throws RetryLaterException, InterruptedException {
         Outcome outcome = new Outcome(new ArrayList<>(), new ArrayList<>(), new LinkedHashMap<>(), new ArrayList<>());
-        pace.keys(wanted.size());
-        long[] reported = reader.sizes(wanted);
+        pacer.acquireKeys(requested.size());
+        long[] reportedSizes = reader.readSizes(requested);
         List<DatabaseKey> keys = new ArrayList<>();
-        long[] sizes = new long[reported.length];
+        long[] sizes = new long[reportedSizes.length];
         List<DatabaseKey> untyped = new ArrayList<>();
-        Map<DatabaseKey, CommandWords> summaries = new HashMap<>();
-        for (int i = 0; i < reported.length; i++) {
-            DatabaseKey key = wanted.get(i);
-            long size = reported[i] < 0 ? UNKNOWN_BYTES : reported[i];
+        Map<DatabaseKey, RespCommand> summaries = new HashMap<>();
+        for (int i = 0; i < reportedSizes.length; i++) {
+            DatabaseKey key = requested.get(i);
+            long size = reportedSizes[i] < 0 ? ASSUMED_VALUE_BYTES : reportedSizes[i];
             checkFits(key, size);
-            Digests.Last last = size == 0 ? Digests.Last.NOTHING : digests.last(key);
-            if (large == Large.REST
-                    && (last == Digests.Last.LARGE
-                            || (last == Digests.Last.SMALL && reported[i] >= DumpCost.LARGE_BYTES))) {
-                outcome.resting().put(key, size);
-                if (marked) {
-                    touch(key);
+            WrittenValueDigests.LastWritten last =
+                    size == 0 ? WrittenValueDigests.LastWritten.NOTHING : digests.lastWritten(key);
+            if (mode == LargeKeyMode.DEFER
+                    && (last == WrittenValueDigests.LastWritten.LARGE
+                            || (last == WrittenValueDigests.LastWritten.SMALL
+                                    && reportedSizes[i] >= DumpCost.LARGE_BYTES))) {
+                outcome.deferred().put(key, size);
+                if (areDirty) {
+                    notifyTouched(key);
                 }
                 continue;
             }
             sizes[keys.size()] = size;
             keys.add(key);
-            CommandWords summary = size == 0 ? null : silentKeys.askWithRead(key);
+            RespCommand summary = size == 0 ? null : silentKeys.summaryCommandForRead(key);
             if (summary != null) {
                 summaries.put(key, summary);
-            } else if (!marked && last == Digests.Last.NOTHING && size >= TYPED_BYTES) {
+            } else if (!areDirty && last == WrittenValueDigests.LastWritten.NOTHING && size >= TYPE_CHECK_MIN_BYTES) {
                 untyped.add(key);
             }
         }
-        reader.streams(untyped).forEach(key -> summaries.put(key, Summary.NONE.askWithRead(key, true)));
+        reader.findStreams(untyped).forEach(key -> summaries.put(key, KeySummary.NONE.commandForRead(key, true)));
         for (int from = 0, to = 0; from < keys.size(); from = to) {
             int largest = from;
-            long sum = 0;
-            for (; to < keys.size() && (to == from || sum + sizes[to] <= PIPELINE_BYTES); to++) {
-                sum += sizes[to];
+            long batchBytes = 0;
+            for (; to < keys.size() && (to == from || batchBytes + sizes[to] <= MAX_PIPELINE_BYTES); to++) {
+                batchBytes += sizes[to];
                 largest = sizes[to] > sizes[largest] ? to : largest;
             }
             List<DatabaseKey> batch = keys.subList(from, to);
-            ReadTimes times = large == Large.MEASURE ? new ReadTimes() : null;
-            setup.room().enter(sum);
+            ReadTimer timer = mode == LargeKeyMode.MEASURE ? new ReadTimer() : null;
+            setup.valueMemory().acquire(batchBytes);
             try {
                 int unreadBefore = outcome.unread().size();
-                int part = times == null ? pace.part() : batch.size();
+                int chunkSize = timer == null ? pacer.chunkSize() : batch.size();
                 List<Pending<List<Value>>> reads = new ArrayList<>();
-                for (int at = 0; at < batch.size(); at += part) {
-                    reads.add(reader.read(
-                            batch.subList(at, Math.min(batch.size(), at + part)), summaries, times, outcome.unread()));
+                for (int chunkStart = 0; chunkStart < batch.size(); chunkStart += chunkSize) {
+                    reads.add(reader.readAsync(
+                            batch.subList(chunkStart, Math.min(batch.size(), chunkStart + chunkSize)),
+                            summaries,
+                            timer,
+                            outcome.unread()));
                 }
                 for (Pending<List<Value>> read : reads) {
                     List<Value> values = read.await();
                     // Neither side has these. Tracking names no database, so that is usual in all databases but one.
                     values.removeIf(value -> value.payload() == null
-                            && digests.last(value.key()) == Digests.Last.NOTHING
-                            && onlyIfWritten.test(value.key()));
-                    List<DatabaseKey> differing = put(values, marked, outcome);
-                    if (times != null) {
-                        outcome.work().addAll(work(values, times, sum, Set.copyOf(differing)));
+                            && digests.lastWritten(value.key()) == WrittenValueDigests.LastWritten.NOTHING
+                            && existsOnlyIfWritten.test(value.key()));
+                    List<DatabaseKey> differing = writeChanged(values, areDirty, outcome);
+                    if (timer != null) {
+                        outcome.costs().addAll(apportionCosts(values, timer, batchBytes, Set.copyOf(differing)));
                     }
                 }
                 if (outcome.unread().size() > unreadBefore) {
                     reader.followSlotMoves();
                 }
             } catch (RetryLaterException e) {
-                throw stuck.failed(keys.get(largest), sizes[largest], e);
+                throw stuckKeys.recordFailure(keys.get(largest), sizes[largest], e);
             } finally {
-                setup.room().leave(sum);
+                setup.valueMemory().release(batchBytes);
             }
-            batch.forEach(stuck::arrived);
+            batch.forEach(stuckKeys::recordSuccess);
         }
         return outcome;
     }
@@ -179,20 +196,21 @@ final class KeyCopier {
      *
      * @param size of all keys in the source's memory, for a primary that does not count its time
      */
-    private static List<Work> work(List<Value> values, ReadTimes times, long size, Set<DatabaseKey> differing) {
+    private static List<ReadCost> apportionCosts(
+            List<Value> values, ReadTimer timer, long size, Set<DatabaseKey> differing) {
         Map<String, Long> lengths = new HashMap<>();
         values.forEach(value -> lengths.merge(value.shard(), length(value), Long::sum));
-        long all = values.stream().mapToLong(KeyCopier::length).sum();
-        List<Work> work = new ArrayList<>();
+        long totalLength = values.stream().mapToLong(KeyCopier::length).sum();
+        List<ReadCost> costs = new ArrayList<>();
         for (Value value : values) {
-            long measured = times.nanos(value.shard());
-            double perByte = measured > 0
-                    ? (double) measured / lengths.getOrDefault(value.shard(), all)
-                    : (double) DumpCost.estimatedNanos(Math.max(size, all)) / all;
-            long nanos = (long) ((perByte + SENDING_NANOS_PER_BYTE) * length(value));
-            work.add(new Work(value.key(), value.shard(), nanos, differing.contains(value.key())));
+            long measuredNanos = timer.nanosSpentBy(value.shard());
+            double nanosPerByte = measuredNanos > 0
+                    ? (double) measuredNanos / lengths.getOrDefault(value.shard(), totalLength)
+                    : (double) DumpCost.estimatedNanos(Math.max(size, totalLength)) / totalLength;
+            long nanos = (long) ((nanosPerByte + SENDING_NANOS_PER_BYTE) * length(value));
+            costs.add(new ReadCost(value.key(), value.shard(), nanos, differing.contains(value.key())));
         }
-        return work;
+        return costs;
     }
 
     private static long length(Value value) {
@@ -201,64 +219,66 @@ final class KeyCopier {
     }
 
     /** Those of these streams and HyperLogLogs whose summary shows that they have not changed without a report. */
-    Set<DatabaseKey> unchanged(List<DatabaseKey> suspected) throws RetryLaterException, InterruptedException {
+    Set<DatabaseKey> findUnchanged(List<DatabaseKey> suspected) throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = suspected.stream()
-                .filter(key -> silentKeys.askAgain(key) != null)
+                .filter(key -> silentKeys.recheckCommand(key) != null)
                 .toList();
-        pace.keys(keys.size());
+        pacer.acquireKeys(keys.size());
         Set<DatabaseKey> unchanged = new HashSet<>();
         for (int from = 0, to = 0; from < keys.size(); from = to) {
-            for (long sum = 0; to < keys.size() && sum < PIPELINE_BYTES; to++) {
-                sum += silentKeys.summaryBytes(keys.get(to));
+            for (long batchBytes = 0; to < keys.size() && batchBytes < MAX_PIPELINE_BYTES; to++) {
+                batchBytes += silentKeys.summaryBytes(keys.get(to));
             }
             List<DatabaseKey> batch = keys.subList(from, to);
-            List<Reply> answers = reader.askOwners(batch, key -> Objects.requireNonNull(silentKeys.askAgain(key)));
+            List<Reply> replies =
+                    reader.executeAtOwners(batch, key -> Objects.requireNonNull(silentKeys.recheckCommand(key)));
             for (int i = 0; i < batch.size(); i++) {
-                if (silentKeys.isUnchanged(batch.get(i), answers.get(i))) {
+                if (silentKeys.isUnchanged(batch.get(i), replies.get(i))) {
                     unchanged.add(batch.get(i));
                 }
             }
-            pace.bytes(batch.stream().mapToLong(silentKeys::summaryBytes).sum());
+            pacer.acquireBytes(
+                    batch.stream().mapToLong(silentKeys::summaryBytes).sum());
         }
         return unchanged;
     }
 
     /** Writes this key at its next read, although it has not changed at the source. */
-    void distrustExpiry(DatabaseKey key) {
+    void forceExpiryRewrite(DatabaseKey key) {
         digests.forgetExpiry(key);
     }
 
-    private void touch(DatabaseKey key) {
-        if (context.touched().hasListeners()) {
-            DatabaseKey targetKey = context.selection().atTarget(key);
-            context.touched().key(targetKey.database(), targetKey.bytes());
+    private void notifyTouched(DatabaseKey key) {
+        if (context.changedKeys().hasListeners()) {
+            DatabaseKey targetKey = context.selection().toTargetKey(key);
+            context.changedKeys().onKeyChanged(targetKey.database(), targetKey.bytes());
         }
     }
 
     private void checkFits(DatabaseKey key, long size) {
-        if (size > WholeValues.mostBytes(setup.heapBytes())) {
-            throw new OperatorNeededException(WholeValues.tooLarge(key, size, setup.heapBytes()));
+        if (size > ValueSizeLimit.maxBytes(setup.heapBytes())) {
+            throw new OperatorNeededException(ValueSizeLimit.tooLargeMessage(key, size, setup.heapBytes()));
         }
     }
 
     /** Returns the keys that differed. */
-    private List<DatabaseKey> put(List<Value> values, boolean marked, Outcome outcome)
+    private List<DatabaseKey> writeChanged(List<Value> values, boolean areDirty, Outcome outcome)
             throws RetryLaterException, InterruptedException {
         List<ValueWriter.Value> toWrite = new ArrayList<>();
         List<DatabaseKey> differing = new ArrayList<>();
         long bytes = 0;
         for (Value value : values) {
-            boolean differs = differs(value, outcome);
+            boolean differs = recordAndCheckChanged(value, outcome);
             if (differs) {
                 differing.add(value.key());
             }
             if (differs && belongsInTarget(value)) {
                 toWrite.add(new ValueWriter.Value(
-                        context.selection().atTarget(value.key()), value.payload(), value.expireAt()));
+                        context.selection().toTargetKey(value.key()), value.payload(), value.expireAtMillis()));
             }
             // A comparison may have seen a key between a change and its reversal, so it must check the key again.
-            if (differs || marked) {
-                touch(value.key());
+            if (differs || areDirty) {
+                notifyTouched(value.key());
             }
             byte[] payload = value.payload();
             bytes += payload == null ? 0 : payload.length;
@@ -269,27 +289,28 @@ final class KeyCopier {
         writer.put(toWrite);
         for (Value value : values) {
             byte[] payload = value.payload();
-            if (marked) {
-                setup.progress().of(value.shard()).changeRead();
+            if (areDirty) {
+                setup.progress().forShard(value.shard()).onChangedKeyRead();
             } else if (payload != null) {
-                setup.progress().of(value.shard()).valueRead(payload.length);
+                setup.progress().forShard(value.shard()).onScannedValueRead(payload.length);
             }
         }
-        pace.bytes(bytes);
+        pacer.acquireBytes(bytes);
         return differing;
     }
 
     /** Whether the target must be written to. */
-    private boolean differs(Value value, Outcome outcome) {
+    private boolean recordAndCheckChanged(Value value, Outcome outcome) {
         byte[] payload = value.payload();
-        boolean changesSilently = silentKeys.note(value.key(), payload, value.summary());
+        boolean changesSilently = silentKeys.onKeyRead(value.key(), payload, value.summary());
         if (payload == null) {
             if (digests.remove(value.key())) {
                 outcome.changed().add(value.key());
             }
             return true;
         }
-        Digests.Change change = digests.put(value.key(), payload, value.expireAt(), value.toleranceMillis());
+        WrittenValueDigests.Change change =
+                digests.put(value.key(), payload, value.expireAtMillis(), value.toleranceMillis());
         boolean certain = switch (change) {
             case NEW, LENGTH -> true;
             case BYTES -> SilentlyChangingKeys.isString(payload);
@@ -299,15 +320,15 @@ final class KeyCopier {
         if (certain && !changesSilently) {
             outcome.changed().add(value.key());
         }
-        return change != Digests.Change.NONE;
+        return change != WrittenValueDigests.Change.NONE;
     }
 
     /** @throws OperatorNeededException if the key exists, and the target lacks its database */
     private boolean belongsInTarget(Value value) {
-        if (!context.selection().takesAtSource(value.key())) {
+        if (!context.selection().selectsSourceKey(value.key())) {
             return false;
         }
-        DatabaseKey targetKey = context.selection().atTarget(value.key());
+        DatabaseKey targetKey = context.selection().toTargetKey(value.key());
         if (targetKey.database() >= context.databases() && value.payload() != null) {
             throw new OperatorNeededException("The source has the " + targetKey + ", and the target has only "
                     + context.databases() + " databases. Choose some with --databases, or another target");

@@ -5,15 +5,15 @@ import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.copier.CopyThread;
 import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.copier.SourceCopier;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.sink.Throttle;
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.source.AbandonmentWatcher;
-import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.Throttle;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
+import dev.lockstep.sync.internal.source.ChangeDetection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,88 +26,92 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The copy key by key of a whole source, or of a member's share of it. */
+/**
+ * Copies a source that refuses PSYNC key by key, with DUMP and RESTORE. Changes are found through change feeds (client tracking or keyspace
+ * notifications) and through <em>rounds</em>, which are full scans. After any failure it reconnects, which starts a new session.
+ */
 public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     /* Each slot has one worker, which reads and writes all its keys. So the values of a key arrive in the source's order, wherever its
      * slot moves. Each session begins with a round. */
 
-    /** A caller of {@link #inStep} with a shorter bound is taken to be polling. */
-    private static final Duration POLLING_BOUND = Duration.ofSeconds(1);
+    /** A caller of {@link #inSyncCondition} with a shorter timeout is assumed to be polling. */
+    private static final Duration POLLING_THRESHOLD = Duration.ofSeconds(1);
 
-    /** A caller of {@link #inStep}, who gives up at {@code until}. */
-    private record Waiter(CompletableFuture<Void> answer, long until) {
-        boolean hasGivenUp(long now) {
-            return now - until >= 0;
+    /** A caller of {@link #inSyncCondition}. */
+    private record Waiter(CompletableFuture<Void> request, long deadlineNanos) {
+        boolean hasTimedOut(long nowNanos) {
+            return nowNanos - deadlineNanos >= 0;
         }
     }
 
     /**
-     * What all sessions and workers share.
+     * The state shared by all sessions and workers.
      *
      * @param throttle limits the reads, and so the writes
-     * @param heapBytes the size of the heap; the marks, the digests and single values may each take a part
+     * @param heapBytes the heap size, of which dirty keys, digests and single values each get a fraction
      * @param feedsMissedChange whether a round has found a change that no feed reported
      */
-    record Setup(
+    record SharedState(
             ServerAccess source,
             AbandonmentWatcher abandonment,
             CopyContext context,
             Throttle throttle,
             long heapBytes,
             KeywiseProgress progress,
-            DumpBudget budget,
-            HotKeys hotKeys,
-            List<Share> shares,
-            ValueRoom room,
+            DumpBudget dumpBudget,
+            HotKeyDetector hotKeys,
+            List<WorkerPartition> partitions,
+            ValueMemoryLimiter valueMemory,
             AtomicBoolean feedsMissedChange) {}
 
-    private final Setup setup;
-    private final Consumer<ChangeDetection> announce;
+    private final SharedState setup;
+    private final Consumer<ChangeDetection> onDetectionChange;
 
-    private final Set<CompletableFuture<Void>> requests = ConcurrentHashMap.newKeySet();
+    private final Set<CompletableFuture<Void>> catchUpRequests = ConcurrentHashMap.newKeySet();
     private volatile @Nullable RuntimeException endedWith;
 
-    private ChangeDetection.@Nullable Kind announced;
+    private ChangeDetection.@Nullable Kind announcedKind;
     private long liveSessions;
 
-    /** The callers that have not seen their answer yet. Guarded by this. */
+    /** The callers that have not seen their result yet. Guarded by this. */
     private final List<Waiter> waiters = new ArrayList<>();
 
-    /** @param announce receives how the copy learns of changes: at first, and whenever that changes */
+    /** @param onDetectionChange receives how the copy learns of changes: at first, and whenever that changes */
     public KeywiseCopier(
             ServerAccess source,
             AbandonmentWatcher abandonment,
             CopyContext context,
             CopyEvents events,
-            Consumer<ChangeDetection> announce) {
+            Consumer<ChangeDetection> onDetectionChange) {
         super("lockstep-copy-keywise", "The source");
         long heapBytes = Runtime.getRuntime().maxMemory();
-        List<Share> shares = Share.deal(
-                context.selection(), source.isSharded() ? source.shards() : List.of(), heapBytes, context::now);
-        this.setup = new Setup(
+        List<WorkerPartition> partitions = WorkerPartition.createAll(
+                context.selection(), source.isSharded() ? source.shards() : List.of(), heapBytes, context::nowNanos);
+        this.setup = new SharedState(
                 source,
                 abandonment,
                 context,
-                context.options().newThrottle(context::now),
+                context.options().newThrottle(context::nowNanos),
                 heapBytes,
-                new KeywiseProgress(source, context.selection(), shares, context::now, events),
+                new KeywiseProgress(source, context.selection(), partitions, context::nowNanos, events),
                 new DumpBudget(),
-                new HotKeys(),
-                shares,
-                new ValueRoom(heapBytes),
+                new HotKeyDetector(),
+                partitions,
+                new ValueMemoryLimiter(heapBytes),
                 new AtomicBoolean());
-        this.announce = announce;
+        this.onDetectionChange = onDetectionChange;
     }
 
     /**
-     * Completes, on a thread of the copy, when the target holds all that was written to the source before this call. It survives retries, has
+     * Completes, on a thread of the copy, when the target has everything written to the source before this call. It survives retries, has
      * no time limit, and fails if the copy ends. Thread-safe.
      *
-     * <p>It is for a caller who has paused or stopped the source's writes: until it completes or is cancelled, large keys do not rest.
+     * <p>Meant for a caller that has paused or stopped the source's writes: until it completes or is cancelled, reads of large keys are not
+     * throttled.
      */
-    public CompletableFuture<Void> whenInStep() {
-        return ask(new InStepRequests.Urgent());
+    public CompletableFuture<Void> requestUrgentCatchUp() {
+        return submit(new CatchUpRequests.Urgent());
     }
 
     /** How the copy learns of changes: NONE also while it does not trust its feeds, and null before it has connected. Thread-safe. */
@@ -115,47 +119,50 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
         return setup.progress().detection();
     }
 
-    /** Whether {@link #whenInStep} needs no round over all keys, unless something fails. Thread-safe. */
+    /** Whether {@link #requestUrgentCatchUp} needs no round over all keys, unless something fails. Thread-safe. */
     public boolean seesAllChanges() {
         return setup.progress().seesAllChanges();
     }
 
-    private CompletableFuture<Void> ask(CompletableFuture<Void> request) {
-        requests.add(request);
-        setup.shares().forEach(share -> share.marks().wake());
-        RuntimeException why = endedWith;
-        if (why != null) {
-            request.completeExceptionally(why);
+    private CompletableFuture<Void> submit(CompletableFuture<Void> request) {
+        catchUpRequests.add(request);
+        setup.partitions().forEach(partition -> partition.dirtyKeys().wake());
+        RuntimeException cause = endedWith;
+        if (cause != null) {
+            request.completeExceptionally(cause);
         }
         return request;
     }
 
     /**
-     * As {@link #whenInStep}, but large keys rest, and the caller gives up after this bound. A round may take longer than any bound, so
-     * the next caller takes over a request that was given up. If that request was completed between the two calls, the answer may be
-     * stale, and only a caller who polls gets it.
+     * As {@link #requestUrgentCatchUp}, but large keys stay throttled, and the caller gives up after the timeout. A round may take longer
+     * than any timeout, so the next caller takes over an abandoned request. If that request completed between the two calls, its result may
+     * be stale, and only a polling caller gets it.
      */
     @Override
-    public synchronized BooleanSupplier inStep(Duration bound) {
-        long now = setup.context().now();
-        if (bound.compareTo(POLLING_BOUND) >= 0) {
-            waiters.removeIf(each -> each.hasGivenUp(now) && each.answer().isDone());
+    public synchronized BooleanSupplier inSyncCondition(Duration timeout) {
+        long nowNanos = setup.context().nowNanos();
+        if (timeout.compareTo(POLLING_THRESHOLD) >= 0) {
+            waiters.removeIf(candidate ->
+                    candidate.hasTimedOut(nowNanos) && candidate.request().isDone());
         }
-        Optional<Waiter> abandoned =
-                waiters.stream().filter(each -> each.hasGivenUp(now)).findFirst();
+        Optional<Waiter> abandoned = waiters.stream()
+                .filter(candidate -> candidate.hasTimedOut(nowNanos))
+                .findFirst();
         abandoned.ifPresent(waiters::remove);
-        Waiter own = new Waiter(
-                abandoned.map(Waiter::answer).orElseGet(() -> ask(new CompletableFuture<>())), now + bound.toNanos());
-        waiters.add(own);
-        return () -> isAnswered(own);
+        Waiter waiter = new Waiter(
+                abandoned.map(Waiter::request).orElseGet(() -> submit(new CompletableFuture<>())),
+                nowNanos + timeout.toNanos());
+        waiters.add(waiter);
+        return () -> isFulfilled(waiter);
     }
 
-    private synchronized boolean isAnswered(Waiter waiter) {
-        boolean answered = waiter.answer().isDone() && !waiter.answer().isCompletedExceptionally();
-        if (answered) {
+    private synchronized boolean isFulfilled(Waiter waiter) {
+        boolean fulfilled = waiter.request().isDone() && !waiter.request().isCompletedExceptionally();
+        if (fulfilled) {
             waiters.remove(waiter);
         }
-        return answered;
+        return fulfilled;
     }
 
     @Override
@@ -166,7 +173,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
             connectAndCopy();
         } catch (RetryLaterException | DivergenceException e) {
             if (!isStopped()) {
-                setup.progress().setback();
+                setup.progress().onSessionFailed();
             }
             throw new RetryLaterException(String.valueOf(e.getMessage()));
         }
@@ -174,53 +181,55 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     @SuppressWarnings("try") // several workers have their own connections, so the source is closed early
     private void connectAndCopy() throws RetryLaterException, InterruptedException {
-        List<KeywiseSession> sessions = new ArrayList<>();
+        List<KeywiseWorker> workers = new ArrayList<>();
         try (SourcePrimaries source = new SourcePrimaries(
                         setup.source(), setup.context().selection().slots());
                 TargetNodes target = setup.context().connect()) {
             source.connect();
-            ChangeDetection detection = ChangeDetection.offeredBy(setup.source(), source.addresses());
-            if (detection.kind() != announced) {
-                announced = detection.kind();
-                announce.accept(detection);
+            ChangeDetection detection = ChangeDetection.probe(setup.source(), source.addresses());
+            if (detection.kind() != announcedKind) {
+                announcedKind = detection.kind();
+                onDetectionChange.accept(detection);
             }
-            setup.context().wipe().runIfDue(target);
-            Crew crew = new Crew(setup, target);
+            setup.context().pendingWipe().runIfPending(target);
+            WorkerGroup group = new WorkerGroup(setup, target);
             try {
-                for (Share share : setup.shares()) {
-                    share.marks().dropAll();
-                    sessions.add(
-                            crew.size() == 1
-                                    ? new KeywiseSession(setup, crew, share, source, target, detection, requests)
-                                    : connect(
-                                            crew,
-                                            share,
-                                            sessions.isEmpty()
+                for (WorkerPartition partition : setup.partitions()) {
+                    partition.dirtyKeys().dropAll();
+                    workers.add(
+                            group.size() == 1
+                                    ? new KeywiseWorker(
+                                            setup, group, partition, source, target, detection, catchUpRequests)
+                                    : connectWorker(
+                                            group,
+                                            partition,
+                                            workers.isEmpty()
                                                     ? target
                                                     : setup.context().connect(),
                                             detection));
                 }
-                source.check();
-                crew.begin(source);
-                if (crew.size() > 1) {
+                source.checkConnections();
+                group.prepare(source);
+                if (group.size() > 1) {
                     source.close();
                 }
-                crew.run(sessions);
+                group.run(workers);
             } finally {
-                sessions.forEach(KeywiseSession::close);
-                liveSessions += crew.isLive() ? 1 : 0;
+                workers.forEach(KeywiseWorker::close);
+                liveSessions += group.isLive() ? 1 : 0;
             }
         }
     }
 
-    /** @param target is closed with the session, or if that cannot be made */
-    private KeywiseSession connect(Crew crew, Share share, TargetNodes target, ChangeDetection detection)
+    /** @param target closed with the worker, or if the worker cannot be created */
+    private KeywiseWorker connectWorker(
+            WorkerGroup group, WorkerPartition partition, TargetNodes target, ChangeDetection detection)
             throws RetryLaterException, InterruptedException {
         SourcePrimaries source =
-                new SourcePrimaries(setup.source(), share.selection().slots());
+                new SourcePrimaries(setup.source(), partition.selection().slots());
         try {
             source.connect();
-            return new KeywiseSession(setup, crew, share, source, target, detection, requests);
+            return new KeywiseWorker(setup, group, partition, source, target, detection, catchUpRequests);
         } catch (RetryLaterException | InterruptedException | RuntimeException e) {
             source.close();
             target.close();
@@ -229,22 +238,22 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     @Override
-    protected long achieved() {
+    protected long progressCounter() {
         return liveSessions;
     }
 
     @Override
-    protected List<ShardProgress> shards() {
-        return setup.progress().all();
+    protected List<ShardProgress> shardProgress() {
+        return setup.progress().currentShards();
     }
 
     @Override
-    protected void ended(@Nullable RuntimeException why) {
-        RuntimeException failure = isStopped() ? null : why; // the interrupt of a stop may cause any exception
-        super.ended(failure);
+    protected void onExit(@Nullable RuntimeException cause) {
+        RuntimeException failure = isStopped() ? null : cause; // the interrupt of a stop may cause any exception
+        super.onExit(failure);
         RuntimeException reason = failure != null ? failure : new OperatorNeededException("The copy was stopped");
         endedWith = reason;
-        requests.forEach(request -> request.completeExceptionally(reason));
+        catchUpRequests.forEach(request -> request.completeExceptionally(reason));
     }
 
     @Override
@@ -253,8 +262,8 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     }
 
     @Override
-    public int numberOf(String shard) {
-        return KeywiseRecords.numberOf(setup.context().options().member);
+    public int shardNumberOf(String shard) {
+        return KeywiseRecords.copyRecordNumberOf(setup.context().options().member);
     }
 
     @Override

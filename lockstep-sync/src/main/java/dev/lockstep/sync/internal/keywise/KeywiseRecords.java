@@ -1,39 +1,43 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.LossGuard;
 import dev.lockstep.sync.internal.sink.ReplicaWait;
 import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
 import dev.lockstep.sync.internal.sink.SourceProcess;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 
-/** Writes the records that the target keeps of a copy key by key, in the form that all releases read. Serves one session. */
+/**
+ * Writes the state of a key-by-key copy to the target. It reuses the numbered {@link ShardRecord}s of a PSYNC copy, so that all releases
+ * can read it. Serves one session (from connecting until the next failure).
+ */
 final class KeywiseRecords {
 
-    /* Each source shard gets a record that says DIVERGED. So a later copy by PSYNC begins with a full copy, also in an older
-     * release. The record names the shard's history, by which a restarted copy knows its source and a circle is found.
+    /* Each source shard gets a record in phase DIVERGED, so a later PSYNC copy, even of an older release, starts with a full copy. The
+     * record has the shard's replication ID, by which a restarted copy recognizes its source, and cycles of copies are detected.
      *
-     * The copy itself has record 0, with the canaries and the true phase. It names no history and no slots, so no release takes it
-     * for the record of a shard. Nothing is resumed from it: each session begins with a round.
+     * The copy itself has record 0, with the actual phase and the canaries (markers that reveal data loss). It has no replication ID and no
+     * slots, so no release mistakes it for a shard's record. Nothing is resumed from it: each session starts with a full scan.
      *
-     * A member has the same records, under the numbers that it owns: first its own, then those of the shards that it reads. */
+     * If several processes (members) share the copy, each has the same records under the numbers that it owns: first its own, then those of
+     * the shards that it reads. */
 
-    private static final String NO_HISTORY = "0".repeat(39) + "k";
+    private static final String NO_REPLICATION_ID = "0".repeat(39) + "k";
 
     private final CopyContext context;
     private final Deployment source;
     private final Member member;
-    private final ShardRecord own;
+    private final ShardRecord copyRecord;
 
     /** By the numbers of the shards. Written before the workers start. */
     private final Map<Integer, SourceProcess> processes = new TreeMap<>();
@@ -42,55 +46,57 @@ final class KeywiseRecords {
         this.context = context;
         this.source = source;
         this.member = context.options().member;
-        this.own = record(number(), ShardRecord.Phase.COPY, NO_HISTORY);
+        this.copyRecord = newRecord(copyRecordNumber(), ShardRecord.Phase.COPY, NO_REPLICATION_ID);
     }
 
     /** The number of the record that has the phase and the canaries. */
-    static int numberOf(Member member) {
-        return member.isOnly() ? LossGuard.ALL_SHARDS : member.index() + 1;
+    static int copyRecordNumberOf(Member member) {
+        return member.isOnly() ? SourceLossGuard.ALL_SHARDS : member.index() + 1;
     }
 
-    int number() {
-        return numberOf(member);
+    int copyRecordNumber() {
+        return copyRecordNumberOf(member);
     }
 
     /** @param index of a primary among those that the session begins with */
-    int numberOfPrimary(int index) {
-        return number() + (index + 1) * member.count();
+    int shardRecordNumber(int index) {
+        return copyRecordNumber() + (index + 1) * member.count();
     }
 
-    private ShardRecord record(int shardNumber, ShardRecord.Phase phase, String history) {
+    private ShardRecord newRecord(int shardNumber, ShardRecord.Phase phase, String replicationId) {
         return new ShardRecord(
-                shardNumber, context.newCopyId(), phase, history, 0, 0, 0, 0, ShardRecord.KEYWISE, List.of());
+                shardNumber, context.newCopyId(), phase, replicationId, 0, 0, 0, 0, ShardRecord.KEYWISE, List.of());
     }
 
     /** Must precede the session's first write. It waits until the target's replicas have the records too. */
-    void begin(SourcePrimaries primaries, TargetNodes target, TargetStore store)
+    void writeInitial(SourcePrimaries primaries, TargetNodes target, TargetStore store)
             throws RetryLaterException, InterruptedException {
-        List<Reply> infos = primaries.askAll(CommandWords.of("INFO", "replication"));
+        List<Reply> infos = primaries.executeOnAll(RespCommand.of("INFO", "replication"));
         for (int i = 0; i < infos.size(); i++) {
-            String history = infos.get(i).info().field("master_replid");
-            store.write(record(
-                    numberOfPrimary(i), ShardRecord.Phase.DIVERGED, Objects.requireNonNullElse(history, NO_HISTORY)));
-            processes.put(numberOfPrimary(i), primaries.all().get(i).process());
+            String replicationId = infos.get(i).info().field("master_replid");
+            store.write(newRecord(
+                    shardRecordNumber(i),
+                    ShardRecord.Phase.DIVERGED,
+                    Objects.requireNonNullElse(replicationId, NO_REPLICATION_ID)));
+            processes.put(shardRecordNumber(i), primaries.primaries().get(i).process());
         }
-        for (ShardRecord former : store.storedRecord().shards()) {
-            int number = former.shardNumber();
-            if (member.owns(number) && number != number() && !processes.containsKey(number)) {
-                store.forget(number);
+        for (ShardRecord existing : store.readCopyRecord().shards()) {
+            int number = existing.shardNumber();
+            if (member.owns(number) && number != copyRecordNumber() && !processes.containsKey(number)) {
+                store.deleteShardRecord(number);
             }
         }
-        store.watch(own).write();
-        store.write(own);
+        store.watchCanaries(copyRecord).write();
+        store.write(copyRecord);
         store.markRunning();
-        ReplicaWait.by(target, context).await();
+        ReplicaWait.create(target, context).await();
     }
 
-    /** Each worker has ended a round, so the target holds the source's keys. Must precede the report that the copy is live. */
-    void live(TargetNodes target) throws RetryLaterException, InterruptedException {
+    /** Call this when every worker has finished a full scan, and before reporting that the copy is live. */
+    void markLive(TargetNodes target) throws RetryLaterException, InterruptedException {
         TargetStore store = new TargetStore(target);
-        store.watch(own);
-        store.write(own.in(ShardRecord.Phase.LIVE));
-        new LossGuard(context, store, number()).arm(source, processes);
+        store.watchCanaries(copyRecord);
+        store.write(copyRecord.withPhase(ShardRecord.Phase.LIVE));
+        new SourceLossGuard(context, store, copyRecordNumber()).arm(source, processes);
     }
 }

@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.keywise;
 
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.server.ChangeFeed;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.server.ChangeFeed;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -17,16 +17,22 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The two feeds of one primary. While one is replaced, the other reports the changes. Confined to one thread. */
+/**
+ * Two redundant change feeds (client tracking or keyspace notification connections) to one source primary, which add the changed keys to a
+ * {@link DirtyKeyQueue}. While one is replaced, the other keeps reporting. Confined to one thread.
+ */
 final class NodeFeeds implements AutoCloseable {
 
-    /* Each feed in the list reports every change since the last gap that no other feed has reported. A new feed qualifies once an
-     * older one has passed a fence that began after the new one started. Without an older feed there is a gap. */
+    /* A fence is a round trip on a feed: once it completes, all earlier notifications have arrived. A gap is a time in which changes may
+     * have gone unreported.
+     *
+     * Each feed in the list reports every change since the last gap that no other feed has reported. A new feed qualifies once an older one
+     * has passed a fence that began after the new one started. Without an older feed there is a gap. */
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeFeeds.class);
-    private static final int FEEDS = 2;
-    private static final int MOST_SECONDS_WITHOUT_ANSWER = 3;
-    private static final long FENCE_SECONDS = 3;
+    private static final int FEED_COUNT = 2;
+    private static final int PING_TIMEOUT_SECONDS = 3;
+    private static final long FENCE_TIMEOUT_SECONDS = 3;
 
     /** Begins a feed at the primary. */
     interface Opener {
@@ -37,7 +43,7 @@ final class NodeFeeds implements AutoCloseable {
         final ChangeFeed connection;
         final AtomicBoolean broken;
         CompletableFuture<Void> fence = CompletableFuture.completedFuture(null);
-        int secondsWithoutAnswer;
+        int secondsWithoutReply;
 
         Feed(ChangeFeed connection, AtomicBoolean broken) {
             this.connection = connection;
@@ -46,15 +52,15 @@ final class NodeFeeds implements AutoCloseable {
     }
 
     private final Opener opener;
-    private final Marks marks;
-    private final Flushes flushes;
-    private final Selection selection;
+    private final DirtyKeyQueue dirtyKeys;
+    private final FlushTracker flushes;
+    private final KeySelection selection;
     private final List<Feed> feeds = new ArrayList<>();
     private volatile boolean reportedKeys;
 
-    NodeFeeds(Opener opener, Marks marks, Flushes flushes, Selection selection) {
+    NodeFeeds(Opener opener, DirtyKeyQueue dirtyKeys, FlushTracker flushes, KeySelection selection) {
         this.opener = opener;
-        this.marks = marks;
+        this.dirtyKeys = dirtyKeys;
         this.flushes = flushes;
         this.selection = selection;
     }
@@ -67,7 +73,7 @@ final class NodeFeeds implements AutoCloseable {
             gap = true;
             feeds.add(open());
         }
-        if (feeds.size() < FEEDS) {
+        if (feeds.size() < FEED_COUNT) {
             Feed older = feeds.get(0);
             feeds.add(open());
             older.fence = older.connection.fence();
@@ -77,11 +83,11 @@ final class NodeFeeds implements AutoCloseable {
     }
 
     private void dropBroken() {
-        for (Iterator<Feed> each = feeds.iterator(); each.hasNext(); ) {
-            Feed feed = each.next();
+        for (Iterator<Feed> iterator = feeds.iterator(); iterator.hasNext(); ) {
+            Feed feed = iterator.next();
             if (feed.broken.get()) {
                 feed.connection.close();
-                each.remove();
+                iterator.remove();
             }
         }
     }
@@ -89,7 +95,7 @@ final class NodeFeeds implements AutoCloseable {
     private Feed open() throws RetryLaterException, InterruptedException {
         AtomicBoolean broken = new AtomicBoolean();
         try {
-            return new Feed(opener.open(new Marking(broken)), broken);
+            return new Feed(opener.open(new QueueingListener(broken)), broken);
         } catch (OperatorNeededException e) {
             throw new RetryLaterException(
                     String.valueOf(e.getMessage())); // the next session asks the source again which feeds it allows
@@ -100,10 +106,10 @@ final class NodeFeeds implements AutoCloseable {
     void ping() {
         for (Feed feed : feeds) {
             if (feed.fence.isCompletedExceptionally()
-                    || (!feed.fence.isDone() && ++feed.secondsWithoutAnswer >= MOST_SECONDS_WITHOUT_ANSWER)) {
+                    || (!feed.fence.isDone() && ++feed.secondsWithoutReply >= PING_TIMEOUT_SECONDS)) {
                 feed.broken.set(true);
             } else if (feed.fence.isDone()) {
-                feed.secondsWithoutAnswer = 0;
+                feed.secondsWithoutReply = 0;
                 feed.fence = feed.connection.fence();
             }
         }
@@ -113,7 +119,7 @@ final class NodeFeeds implements AutoCloseable {
         feeds.forEach(feed -> feed.fence = feed.connection.fence());
     }
 
-    /** Waits until a feed has marked every change made before {@link #beginFence}. If all feeds fail, {@link #repair} reports a gap. */
+    /** Waits until a feed has delivered every change made before {@link #beginFence}. If all feeds fail, {@link #repair} reports a gap. */
     void awaitFence() throws InterruptedException {
         for (Feed feed : feeds) {
             if (passesFence(feed)) {
@@ -124,7 +130,7 @@ final class NodeFeeds implements AutoCloseable {
 
     private static boolean passesFence(Feed feed) throws InterruptedException {
         try {
-            feed.fence.get(FENCE_SECONDS, TimeUnit.SECONDS);
+            feed.fence.get(FENCE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
             return true;
         } catch (ExecutionException | TimeoutException e) {
             feed.broken.set(true);
@@ -142,41 +148,41 @@ final class NodeFeeds implements AutoCloseable {
         feeds.forEach(feed -> feed.connection.close());
     }
 
-    /** Marks each reported key. It ignores the kind of change, since only a read shows what became of the key. */
-    private final class Marking implements ChangeFeed.Listener {
+    /** Queues each reported key. It ignores the kind of change, since only a read shows the key's state. */
+    private final class QueueingListener implements ChangeFeed.Listener {
         private final AtomicBoolean broken;
 
-        Marking(AtomicBoolean broken) {
+        QueueingListener(AtomicBoolean broken) {
             this.broken = broken;
         }
 
         @Override
-        public void key(byte[] key) {
-            key(Marks.ANY_DATABASE, key);
+        public void onKeyChanged(byte[] key) {
+            onKeyChanged(DirtyKeyQueue.ANY_DATABASE, key);
         }
 
         @Override
-        public void key(int database, byte[] key) {
+        public void onKeyChanged(int database, byte[] key) {
             reportedKeys = true;
-            flushes.written(key);
-            if ((database == Marks.ANY_DATABASE || selection.hasDatabase(database))
-                    && (selection.share() == null || selection.hasSourceSlot(KeySlot.of(key)))
-                    && selection.keys().matchesRealName(key)) {
-                marks.add(DatabaseKey.of(database, key));
+            flushes.onKeyWritten(key);
+            if ((database == DirtyKeyQueue.ANY_DATABASE || selection.hasDatabase(database))
+                    && (selection.assignedSlots() == null || selection.hasSourceSlot(KeySlot.of(key)))
+                    && selection.filter().matchesRealName(key)) {
+                dirtyKeys.add(DatabaseKey.of(database, key));
             }
         }
 
         @Override
-        public void flushed() {
-            flushes.flushed();
-            marks.wake();
+        public void onFlush() {
+            flushes.onFlush();
+            dirtyKeys.wake();
         }
 
         @Override
-        public void broken(String why) {
-            LOG.info("A feed of changed keys broke: {}", why);
+        public void onDisconnected(String reason) {
+            LOG.info("A feed of changed keys broke: {}", reason);
             broken.set(true);
-            marks.wake();
+            dirtyKeys.wake();
         }
     }
 }

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.keywise;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SipHash;
 import dev.lockstep.sync.internal.keywise.CommandCounts.Unreported;
@@ -16,125 +16,128 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys that can change without a report of a feed: streams and HyperLogLogs. When the source's command counts show such a change, the
- * copy asks for the {@link Summary} of each, reads those that differ, and needs no round. Confined to one thread.
+ * Tracks the keys that can change without a notification: streams (as by XACK) and HyperLogLogs (by PFCOUNT). When the source's command
+ * statistics show such a command, a key-by-key copy fetches a cheap {@link KeySummary} of each key, and copies only those that differ. That
+ * avoids a full scan. Confined to one thread.
  */
 final class SilentlyChangingKeys {
 
-    private static final int OVERHEAD = 220;
-    private static final int STRING = 0;
-    private static final Set<Integer> EARLY_STREAMS = Set.of(15, 19, 21);
+    private static final int ENTRY_OVERHEAD_BYTES = 220;
+    private static final int RDB_TYPE_STRING = 0;
+    private static final Set<Integer> RDB_STREAM_TYPES = Set.of(15, 19, 21);
 
     /** The streams of Redis 8.6. Each later type may be a form of streams too, and reading a key in vain does no harm. */
-    private static final int FIRST_LATER_TYPE = 26;
+    private static final int FIRST_RECENT_RDB_TYPE = 26;
 
     private static final byte[] HYLL = ascii("HYLL");
 
-    /** The magic word stands this early in a payload, even in a compressed one. */
-    private static final int HEAD = 20;
+    /** The HYLL magic appears within this many bytes of a payload, even a compressed one. */
+    private static final int MAGIC_SEARCH_BYTES = 20;
 
     /** A summary of this length is worth asking for even if the key is shorter, since the target is then spared a write. */
-    private static final int SHORT_SUMMARY = 4 << 10;
+    private static final int SHORT_SUMMARY_BYTES = 4 << 10;
 
     /**
      * @param summary from the transaction that read the key last. One from before or after could miss a change that was undone.
      * @param isCheap whether the summary tells of each change, for less than a read costs
      */
-    private record Known(Unreported kind, Summary summary, boolean isCheap) {}
+    private record TrackedKey(Unreported kind, KeySummary summary, boolean isCheap) {}
 
-    private final long mostBytes;
+    private final long maxBytes;
     private final SipHash hash;
-    private final Map<DatabaseKey, Known> keys = new HashMap<>();
-    private final Set<Unreported> incomplete = new HashSet<>();
-    private long bytes;
+    private final Map<DatabaseKey, TrackedKey> keys = new HashMap<>();
+    private final Set<Unreported> overflowedKinds = new HashSet<>();
+    private long usedBytes;
 
-    SilentlyChangingKeys(long mostBytes, SipHash hash) {
-        this.mostBytes = mostBytes;
+    SilentlyChangingKeys(long maxBytes, SipHash hash) {
+        this.maxBytes = maxBytes;
         this.hash = hash;
     }
 
     /**
-     * Notes what a key holds now. Returns whether that is a stream or a HyperLogLog.
+     * Records a key's current DUMP payload. Returns whether it is a stream or a HyperLogLog.
      *
-     * @param answer to {@link #askWithRead}
+     * @param summaryReply the reply to {@link #summaryCommandForRead}
      */
-    boolean note(DatabaseKey key, byte @Nullable [] payload, Reply answer) {
-        int weight = OVERHEAD + key.name().remaining();
-        bytes -= keys.remove(key) == null ? 0 : weight;
+    boolean onKeyRead(DatabaseKey key, byte @Nullable [] payload, Reply summaryReply) {
+        int entryBytes = ENTRY_OVERHEAD_BYTES + key.name().remaining();
+        usedBytes -= keys.remove(key) == null ? 0 : entryBytes;
         Unreported kind = payload == null ? null : kindOf(payload);
         if (payload == null || kind == null) {
             return false;
         }
-        if (bytes + weight > mostBytes) {
-            incomplete.add(kind);
+        if (usedBytes + entryBytes > maxBytes) {
+            overflowedKinds.add(kind);
         } else {
-            Summary summary = Summary.of(answer, hash);
+            KeySummary summary = KeySummary.of(summaryReply, hash);
             boolean isCheap = summary.digest() != null
-                    && summary.bytes() <= Math.min(DumpCost.LARGE_BYTES, Math.max(SHORT_SUMMARY, payload.length));
-            keys.put(key, new Known(kind, summary, isCheap));
-            bytes += weight;
+                    && summary.bytes() <= Math.min(DumpCost.LARGE_BYTES, Math.max(SHORT_SUMMARY_BYTES, payload.length));
+            keys.put(key, new TrackedKey(kind, summary, isCheap));
+            usedBytes += entryBytes;
         }
         return true;
     }
 
-    /** What to ask together with a read of the key; null unless it was a stream or a HyperLogLog at the last one. */
+    /** The command to send with the key's DUMP; null unless it was a stream or a HyperLogLog when last read. */
     @Nullable
-    CommandWords askWithRead(DatabaseKey key) {
-        Known known = keys.get(key);
-        return known == null ? null : known.summary().askWithRead(key, known.kind() == Unreported.STREAMS);
+    RespCommand summaryCommandForRead(DatabaseKey key) {
+        TrackedKey tracked = keys.get(key);
+        return tracked == null ? null : tracked.summary().commandForRead(key, tracked.kind() == Unreported.STREAMS);
     }
 
-    /** The question for {@link #isUnchanged}; null if only a read shows that. */
+    /** The command whose reply {@link #isUnchanged} takes; null if only a full read can tell. */
     @Nullable
-    CommandWords askAgain(DatabaseKey key) {
-        Known known = keys.get(key);
-        return known == null || !known.isCheap()
+    RespCommand recheckCommand(DatabaseKey key) {
+        TrackedKey tracked = keys.get(key);
+        return tracked == null || !tracked.isCheap()
                 ? null
-                : known.summary().askAgain(key, known.kind() == Unreported.STREAMS);
+                : tracked.summary().recheckCommand(key, tracked.kind() == Unreported.STREAMS);
     }
 
-    /** About how long the answer to {@link #askAgain} is. */
+    /** The approximate size of the reply to {@link #recheckCommand}. */
     long summaryBytes(DatabaseKey key) {
-        Known known = keys.get(key);
-        return known == null ? 0 : known.summary().bytes();
+        TrackedKey tracked = keys.get(key);
+        return tracked == null ? 0 : tracked.summary().bytes();
     }
 
     /** Whether the key is as it was last read, but for changes that a feed reports. */
-    boolean isUnchanged(DatabaseKey key, Reply answer) {
-        Known known = keys.get(key);
-        Long digest = Summary.of(answer, hash).digest();
-        return known != null && digest != null && digest.equals(known.summary().digest());
+    boolean isUnchanged(DatabaseKey key, Reply summaryReply) {
+        TrackedKey tracked = keys.get(key);
+        Long digest = KeySummary.of(summaryReply, hash).digest();
+        return tracked != null
+                && digest != null
+                && digest.equals(tracked.summary().digest());
     }
 
     /** Whether it remembers all such keys. */
     boolean isComplete() {
-        return incomplete.isEmpty();
+        return overflowedKinds.isEmpty();
     }
 
     static boolean isString(byte[] payload) {
-        return payload[0] == STRING;
+        return payload[0] == RDB_TYPE_STRING;
     }
 
     private static @Nullable Unreported kindOf(byte[] payload) {
         if (isString(payload)) {
-            for (int at = 1; at < HEAD && at + HYLL.length <= payload.length; at++) {
-                if (Arrays.equals(payload, at, at + HYLL.length, HYLL, 0, HYLL.length)) {
+            for (int index = 1; index < MAGIC_SEARCH_BYTES && index + HYLL.length <= payload.length; index++) {
+                if (Arrays.equals(payload, index, index + HYLL.length, HYLL, 0, HYLL.length)) {
                     return Unreported.HYPERLOGLOGS;
                 }
             }
             return null;
         }
         int type = payload[0] & 0xff;
-        return EARLY_STREAMS.contains(type) || type >= FIRST_LATER_TYPE ? Unreported.STREAMS : null;
+        return RDB_STREAM_TYPES.contains(type) || type >= FIRST_RECENT_RDB_TYPE ? Unreported.STREAMS : null;
     }
 
-    /** Suspects all keys of a kind. Returns false if there were too many to remember, so that only a round finds them all. */
-    boolean mark(Unreported kind, Marks marks) {
-        keys.forEach((key, known) -> {
-            if (known.kind() == kind) {
-                marks.suspect(key);
+    /** Queues all keys of a kind as possibly changed. Returns false if there were too many to track, so that a full scan is needed. */
+    boolean queueAllOfKind(Unreported kind, DirtyKeyQueue dirtyKeys) {
+        keys.forEach((key, tracked) -> {
+            if (tracked.kind() == kind) {
+                dirtyKeys.addSuspected(key);
             }
         });
-        return !incomplete.contains(kind);
+        return !overflowedKinds.contains(kind);
     }
 }

@@ -1,17 +1,17 @@
 package dev.lockstep.sync.internal.keywise;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.sink.SourceProcess;
-import dev.lockstep.sync.internal.server.Distance;
 import dev.lockstep.sync.internal.server.NoTouch;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.server.SlotView;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.SourceProcess;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -37,17 +37,18 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One session's connections to the primaries of the source that have some slots, also to those that get them later. They never reconnect, so the feeds, the reads and the cursor of a scan
- * all belong to one process. Confined to one thread.
+ * A key-by-key copy's connections to the source primaries that own a given set of slots, including those that get the slots later. It
+ * tracks slot ownership and pipelines commands. It never reconnects, so notifications, reads and SCAN cursors all belong to the same server
+ * process. Confined to one thread.
  */
 final class SourcePrimaries implements AutoCloseable {
 
-    private static final CommandWords ROLE = CommandWords.of("INFO", "replication");
-    private static final CommandWords ROLE_AND_RUN_ID = CommandWords.of("INFO");
-    private static final CommandWords KEYSPACE = CommandWords.of("INFO", "keyspace");
-    private static final CommandWords NODES = CommandWords.of("CLUSTER", "NODES");
+    private static final RespCommand ROLE = RespCommand.of("INFO", "replication");
+    private static final RespCommand ROLE_AND_RUN_ID = RespCommand.of("INFO");
+    private static final RespCommand KEYSPACE = RespCommand.of("INFO", "keyspace");
+    private static final RespCommand NODES = RespCommand.of("CLUSTER", "NODES");
 
-    /** @param process as the connection found it at first */
+    /** @param process the identity of the server process at connect time */
     record Primary(String shard, ServerConnection connection, SourceProcess process) {
         NodeAddress address() {
             return connection.node();
@@ -55,7 +56,7 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     /** Commands for one database of one primary. */
-    record Question(Primary primary, int database, List<CommandWords> commands) {}
+    record Request(Primary primary, int database, List<RespCommand> commands) {}
 
     /** The result of commands that have been sent. */
     @FunctionalInterface
@@ -65,61 +66,63 @@ final class SourcePrimaries implements AutoCloseable {
 
     private final ServerAccess source;
     private final BitSet slots;
-    private final List<Primary> all = new CopyOnWriteArrayList<>();
+    private final List<Primary> primaries = new CopyOnWriteArrayList<>();
     private final Map<Primary, SlotView> views = new HashMap<>();
-    private final @Nullable Primary[] owners = new Primary[KeySlot.COUNT];
+    private final @Nullable Primary[] ownerBySlot = new Primary[KeySlot.COUNT];
 
     private long ownerChanges;
     /** Such a service may replace its server, and keep the connections open. */
-    private boolean hidesHistory;
+    private boolean hidesReplicationId;
 
     SourcePrimaries(ServerAccess source, BitSet slots) {
         this.source = source;
         this.slots = slots;
     }
 
-    private boolean isWhole() {
+    private boolean coversAllSlots() {
         return slots.cardinality() == KeySlot.COUNT;
     }
 
-    private boolean concerns(Shard shard) {
-        return isWhole() || SlotRange.toSet(shard.slots()).intersects(slots);
+    private boolean isRelevant(Shard shard) {
+        return coversAllSlots() || SlotRange.toSet(shard.slots()).intersects(slots);
     }
 
     void connect() throws RetryLaterException, InterruptedException {
-        for (Map.Entry<Shard, Node> each : currentPrimaries().entrySet()) {
-            if (concerns(each.getKey())) {
-                connect(each.getKey(), each.getValue(), null);
+        for (Map.Entry<Shard, Node> entry : currentPrimaries().entrySet()) {
+            if (isRelevant(entry.getKey())) {
+                connect(entry.getKey(), entry.getValue(), null);
             }
         }
-        if (all.isEmpty()) {
+        if (primaries.isEmpty()) {
             throw new RetryLaterException(
                     "no shard of the source has the slots " + SlotRange.text(SlotRange.of(slots)));
         }
-        readSlots();
+        refreshSlots();
     }
 
-    /** @param ids it keeps the connection only if the node has one of them; null to keep it in any case */
-    private boolean connect(Shard shard, Node node, @Nullable Set<String> ids)
+    /** @param nodeIds it keeps the connection only if the node has one of them; null to keep it in any case */
+    private boolean connect(Shard shard, Node node, @Nullable Set<String> nodeIds)
             throws RetryLaterException, InterruptedException {
-        ServerConnection connection =
-                source.connect(node, ServerAccess.READER, source.deployment().timeout());
+        ServerConnection connection = source.connect(
+                node, ServerAccess.READER_CLIENT_NAME, source.deployment().timeout());
         boolean kept = false;
         try {
-            if (ids != null
-                    && !ids.contains(
-                            SlotView.of(connection.ask(NODES), node.address()).id())) {
+            if (nodeIds != null
+                    && !nodeIds.contains(
+                            SlotView.of(connection.call(NODES), node.address()).id())) {
                 return false;
             }
-            InfoText server = connection.ask("INFO", "server").info();
+            InfoText server = connection.call("INFO", "server").info();
             if (NoTouch.isSafe(server)) {
-                connection.askOrError("CLIENT", "NO-TOUCH", "ON");
+                connection.callOrError("CLIENT", "NO-TOUCH", "ON");
             }
             SourceProcess process = SourceProcess.of(
                     server,
-                    connection.ask(node.info() == null ? ROLE_AND_RUN_ID : ROLE).info());
-            hidesHistory |= node.info() == null;
-            kept = all.add(new Primary(shard.name(), connection, process));
+                    connection
+                            .call(node.info() == null ? ROLE_AND_RUN_ID : ROLE)
+                            .info());
+            hidesReplicationId |= node.info() == null;
+            kept = primaries.add(new Primary(shard.name(), connection, process));
             return true;
         } finally {
             if (!kept) {
@@ -129,16 +132,16 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     /** Connects to a further primary that has one of these ids; false if there is none. The topology knows no ids, but names a shard after one. */
-    private boolean connectToOneOf(Set<String> ids) throws RetryLaterException, InterruptedException {
+    private boolean connectToOneOf(Set<String> nodeIds) throws RetryLaterException, InterruptedException {
         List<Map.Entry<Shard, Node>> candidates =
                 new ArrayList<>(currentPrimaries().entrySet());
-        candidates.removeIf(each -> !each.getValue().reachable()
-                || all.stream()
-                        .anyMatch(known -> known.shard().equals(each.getKey().name())));
-        candidates.sort(Comparator.comparing(
-                each -> ids.stream().noneMatch(id -> id.startsWith(each.getKey().name()))));
-        for (Map.Entry<Shard, Node> each : candidates) {
-            if (connect(each.getKey(), each.getValue(), ids)) {
+        candidates.removeIf(entry -> !entry.getValue().reachable()
+                || primaries.stream()
+                        .anyMatch(known -> known.shard().equals(entry.getKey().name())));
+        candidates.sort(Comparator.comparing(entry ->
+                nodeIds.stream().noneMatch(id -> id.startsWith(entry.getKey().name()))));
+        for (Map.Entry<Shard, Node> entry : candidates) {
+            if (connect(entry.getKey(), entry.getValue(), nodeIds)) {
                 return true;
             }
         }
@@ -152,7 +155,7 @@ final class SourcePrimaries implements AutoCloseable {
             Node primary = shard.primary();
             if (primary != null && (primary.reachable() || !shard.slots().isEmpty())) {
                 primaries.put(shard, primary);
-            } else if (!shard.slots().isEmpty() && concerns(shard)) {
+            } else if (!shard.slots().isEmpty() && isRelevant(shard)) {
                 throw new RetryLaterException(
                         "source shard " + shard.name() + " has no primary: " + ShardNodes.describe(shard));
             }
@@ -160,78 +163,79 @@ final class SourcePrimaries implements AutoCloseable {
         return primaries;
     }
 
-    /** The primaries that had none of the slots at the last {@link #readSlots}, and were getting none. One stays, to tell who gets them. */
+    /** The primaries that had none of the slots at the last {@link #refreshSlots}, and were getting none. One stays, to tell who gets them. */
     List<Primary> unneeded() {
-        if (isWhole()) {
+        if (coversAllSlots()) {
             return List.of();
         }
         Set<String> needed = neededIds();
-        return all.stream()
+        return primaries.stream()
                 .filter(primary -> {
                     SlotView view = Objects.requireNonNull(views.get(primary));
-                    return !view.taken().intersects(slots) && !needed.contains(view.id());
+                    return !view.ownedOrImporting().intersects(slots) && !needed.contains(view.id());
                 })
-                .limit(all.size() - 1L)
+                .limit(primaries.size() - 1L)
                 .toList();
     }
 
     /** Closes the connection. No scan may still need it. */
-    void leave(Primary primary) {
-        all.remove(primary);
+    void disconnect(Primary primary) {
+        primaries.remove(primary);
         views.remove(primary);
         primary.connection().close();
     }
 
-    List<Primary> all() {
-        return all;
+    List<Primary> primaries() {
+        return primaries;
     }
 
-    /** Of the farthest primary. */
-    Distance distance() {
-        return all.stream().map(primary -> primary.connection().distance()).reduce(Distance.NONE, Distance::max);
+    RoundTripTime maxRtt() {
+        return primaries.stream()
+                .map(primary -> primary.connection().roundTripTime())
+                .reduce(RoundTripTime.ZERO, RoundTripTime::max);
     }
 
     List<NodeAddress> addresses() {
-        return all.stream().map(Primary::address).toList();
+        return primaries.stream().map(Primary::address).toList();
     }
 
     /** @throws RetryLaterException if a connection is lost, or the source has other primaries now */
-    void check() throws RetryLaterException {
-        for (Primary primary : all) {
+    void checkConnections() throws RetryLaterException {
+        for (Primary primary : primaries) {
             if (primary.connection().isLost()) {
-                throw suspect(primary, "the connection to " + primary.address() + " of the source was lost");
+                throw reportFailure(primary, "the connection to " + primary.address() + " of the source was lost");
             }
         }
         Set<NodeAddress> current =
                 currentPrimaries().values().stream().map(Node::address).collect(Collectors.toSet());
-        if (!current.containsAll(addresses()) || (isWhole() && current.size() != all.size())) {
+        if (!current.containsAll(addresses()) || (coversAllSlots() && current.size() != primaries.size())) {
             throw new RetryLaterException("the source has other primaries now");
         }
     }
 
-    private RetryLaterException suspect(Primary primary, String why) {
-        source.suspect(primary.address(), why);
-        return new RetryLaterException(why);
+    private RetryLaterException reportFailure(Primary primary, String reason) {
+        source.suspect(primary.address(), reason);
+        return new RetryLaterException(reason);
     }
 
-    /** Asks all primaries at once. Returns the replies to each question, which may be errors. */
-    List<List<Reply>> ask(List<Question> questions) throws RetryLaterException, InterruptedException {
-        return send(questions).await();
+    /** Sends the requests to their primaries in parallel. Returns the replies to each, which may be errors. */
+    List<List<Reply>> execute(List<Request> requests) throws RetryLaterException, InterruptedException {
+        return send(requests).await();
     }
 
-    /** As {@link #ask}, without waiting. Other questions may be asked meanwhile, and the replies may be ignored. */
-    Pending<List<List<Reply>>> send(List<Question> questions) {
+    /** As {@link #execute}, without waiting. Other requests may be sent meanwhile, and the replies may be ignored. */
+    Pending<List<List<Reply>>> send(List<Request> requests) {
         Map<Primary, Pipeline> pipelines = new HashMap<>();
-        Pipeline[] carriers = new Pipeline[questions.size()];
-        int[] positions = new int[questions.size()];
+        Pipeline[] pipelineByRequest = new Pipeline[requests.size()];
+        int[] positions = new int[requests.size()];
         for (int i = 0; i < positions.length; i++) {
-            Question question = questions.get(i);
-            carriers[i] = i > 0
-                            && carriers[i - 1].primary.connection()
-                                    == question.primary().connection()
-                    ? carriers[i - 1]
-                    : pipelines.computeIfAbsent(question.primary(), Pipeline::new);
-            positions[i] = carriers[i].add(question);
+            Request request = requests.get(i);
+            pipelineByRequest[i] = i > 0
+                            && pipelineByRequest[i - 1].primary.connection()
+                                    == request.primary().connection()
+                    ? pipelineByRequest[i - 1]
+                    : pipelines.computeIfAbsent(request.primary(), Pipeline::new);
+            positions[i] = pipelineByRequest[i].add(request);
         }
         pipelines.values().forEach(Pipeline::send);
         return () -> {
@@ -240,17 +244,17 @@ final class SourcePrimaries implements AutoCloseable {
             }
             List<List<Reply>> replies = new ArrayList<>();
             for (int i = 0; i < positions.length; i++) {
-                replies.add(carriers[i].replies.subList(
-                        positions[i], positions[i] + questions.get(i).commands().size()));
+                replies.add(pipelineByRequest[i].replies.subList(
+                        positions[i], positions[i] + requests.get(i).commands().size()));
             }
             return replies;
         };
     }
 
-    /** Each primary's reply to one command, in the order of {@link #all}. */
-    List<Reply> askAll(CommandWords command) throws RetryLaterException, InterruptedException {
-        return ask(all.stream()
-                        .map(primary -> new Question(primary, 0, List.of(command)))
+    /** Each primary's reply to one command, in the order of {@link #primaries}. */
+    List<Reply> executeOnAll(RespCommand command) throws RetryLaterException, InterruptedException {
+        return execute(primaries.stream()
+                        .map(primary -> new Request(primary, 0, List.of(command)))
                         .toList())
                 .stream()
                 .map(replies -> replies.get(0))
@@ -259,14 +263,14 @@ final class SourcePrimaries implements AutoCloseable {
 
     /** The databases of each primary that have keys now. */
     Map<Primary, List<Integer>> databases() throws RetryLaterException, InterruptedException {
-        List<Reply> replies = askAll(KEYSPACE);
+        List<Reply> replies = executeOnAll(KEYSPACE);
         Map<Primary, List<Integer>> databases = new LinkedHashMap<>();
         for (int i = 0; i < replies.size(); i++) {
-            Primary primary = all.get(i);
+            Primary primary = primaries.get(i);
             databases.put(
                     primary,
                     Keyspace.of(primary.connection()
-                                    .accepted(replies.get(i), KEYSPACE)
+                                    .requireSuccess(replies.get(i), KEYSPACE)
                                     .info())
                             .stream()
                             .map(Keyspace::database)
@@ -276,33 +280,35 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     /** Asks each primary which slots it has, because the topology lags while slots move. Connects to those that get some. */
-    void readSlots() throws RetryLaterException, InterruptedException {
+    void refreshSlots() throws RetryLaterException, InterruptedException {
         if (!source.isSharded()) {
-            Arrays.fill(owners, all.get(0));
+            Arrays.fill(ownerBySlot, primaries.get(0));
             return;
         }
         for (Set<String> unknown = readViews(); !unknown.isEmpty(); unknown = readViews()) {
-            if (isWhole() || !connectToOneOf(unknown)) {
-                throw suspect(all.get(0), "slots of the source belong, or move, to a primary that is not known yet");
+            if (coversAllSlots() || !connectToOneOf(unknown)) {
+                throw reportFailure(
+                        primaries.get(0), "slots of the source belong, or move, to a primary that is not known yet");
             }
             ownerChanges++;
         }
-        Arrays.fill(owners, null);
-        for (Map.Entry<Primary, SlotView> each : views.entrySet()) {
-            SlotView view = each.getValue();
+        Arrays.fill(ownerBySlot, null);
+        for (Map.Entry<Primary, SlotView> entry : views.entrySet()) {
+            SlotView view = entry.getValue();
             // At the end of a move both claim the slot for a moment.
             view.owned().stream()
-                    .filter(slot -> owners[slot] == null || !view.leaving().containsKey(slot))
-                    .forEach(slot -> owners[slot] = each.getKey());
+                    .filter(slot ->
+                            ownerBySlot[slot] == null || !view.migrating().containsKey(slot))
+                    .forEach(slot -> ownerBySlot[slot] = entry.getKey());
         }
     }
 
-    /** Returns the ids of the nodes that it must know, and does not. */
+    /** Reads CLUSTER NODES from each primary. Returns the IDs of the needed nodes that are not connected. */
     private Set<String> readViews() throws RetryLaterException, InterruptedException {
-        List<Reply> replies = askAll(NODES);
+        List<Reply> replies = executeOnAll(NODES);
         for (int i = 0; i < replies.size(); i++) {
-            Primary primary = all.get(i);
-            SlotView view = SlotView.of(primary.connection().accepted(replies.get(i), NODES), primary.address());
+            Primary primary = primaries.get(i);
+            SlotView view = SlotView.of(primary.connection().requireSuccess(replies.get(i), NODES), primary.address());
             SlotView before = views.put(primary, view);
             if (before != null) {
                 BitSet changed = (BitSet) before.owned().clone();
@@ -315,22 +321,22 @@ final class SourcePrimaries implements AutoCloseable {
         return unknown;
     }
 
-    /** The nodes that have or get some of the slots, by the word of another.  */
+    /** The nodes that own or import some of the slots, according to another node. */
     private Set<String> neededIds() {
-        Set<String> ids = new HashSet<>();
+        Set<String> nodeIds = new HashSet<>();
         for (SlotView view : views.values()) {
-            view.leaving().forEach((slot, id) -> {
+            view.migrating().forEach((slot, id) -> {
                 if (slots.get(slot)) {
-                    ids.add(id);
+                    nodeIds.add(id);
                 }
             });
             view.others().forEach((id, owned) -> {
                 if (owned.intersects(slots)) {
-                    ids.add(id);
+                    nodeIds.add(id);
                 }
             });
         }
-        return ids;
+        return nodeIds;
     }
 
     /** Grows whenever a slot is seen to have another owner. */
@@ -338,17 +344,17 @@ final class SourcePrimaries implements AutoCloseable {
         return ownerChanges;
     }
 
-    /** Whether none of the slots was migrating or importing at the last {@link #readSlots}. */
-    boolean isAtRest() {
+    /** Whether none of the slots was migrating or importing at the last {@link #refreshSlots}. */
+    boolean areSlotsStable() {
         return views.values().stream()
-                .flatMap(view -> Stream.concat(view.leaving().keySet().stream(), view.arriving().keySet().stream()))
+                .flatMap(view -> Stream.concat(view.migrating().keySet().stream(), view.importing().keySet().stream()))
                 .noneMatch(slots::get);
     }
 
     /** Null while no primary claims the key's slot. */
     @Nullable
     Primary ownerOf(DatabaseKey key) {
-        return owners[source.isSharded() ? KeySlot.of(key.bytes()) : 0];
+        return ownerBySlot[source.isSharded() ? KeySlot.of(key.bytes()) : 0];
     }
 
     /** Null unless a primary imports the key's slot. */
@@ -356,7 +362,7 @@ final class SourcePrimaries implements AutoCloseable {
     Primary importerOf(DatabaseKey key) {
         int slot = KeySlot.of(key.bytes());
         return views.entrySet().stream()
-                .filter(each -> each.getValue().arriving().containsKey(slot))
+                .filter(entry -> entry.getValue().importing().containsKey(slot))
                 .map(Map.Entry::getKey)
                 .findFirst()
                 .orElse(null);
@@ -370,14 +376,14 @@ final class SourcePrimaries implements AutoCloseable {
 
     @Override
     public void close() {
-        all.forEach(primary -> primary.connection().close());
+        primaries.forEach(primary -> primary.connection().close());
     }
 
-    /** The questions for one primary. It leaves database 0 selected. */
+    /** The requests for one primary. It leaves database 0 selected. */
     private final class Pipeline {
         private final Primary primary;
-        private final List<CommandWords> commands = new ArrayList<>();
-        private final List<Integer> selects = new ArrayList<>();
+        private final List<RespCommand> commands = new ArrayList<>();
+        private final List<Integer> selectPositions = new ArrayList<>();
         private int database;
         private @Nullable CompletableFuture<List<Reply>> sent;
         private List<Reply> replies = List.of();
@@ -386,46 +392,46 @@ final class SourcePrimaries implements AutoCloseable {
             this.primary = primary;
         }
 
-        /** Returns the position of the question's first reply. */
-        int add(Question question) {
-            select(question.database());
-            commands.addAll(question.commands());
-            return commands.size() - question.commands().size();
+        /** Returns the index of the request's first reply. */
+        int add(Request request) {
+            select(request.database());
+            commands.addAll(request.commands());
+            return commands.size() - request.commands().size();
         }
 
         private void select(int next) {
             if (next != database) {
                 database = next;
-                selects.add(commands.size());
-                commands.add(CommandWords.select(next));
+                selectPositions.add(commands.size());
+                commands.add(RespCommand.select(next));
             }
         }
 
         void send() {
             select(0);
-            commands.add(hidesHistory ? ROLE_AND_RUN_ID : ROLE);
+            commands.add(hidesReplicationId ? ROLE_AND_RUN_ID : ROLE);
             sent = primary.connection().sendAll(commands);
         }
 
         /** A primary that has become a replica may be emptied by its new primary, so its answers do not count. */
         void await() throws RetryLaterException, InterruptedException {
             replies = primary.connection().awaitAll(Objects.requireNonNull(sent));
-            for (int position : selects) {
-                primary.connection().accepted(replies.get(position), CommandWords.of("SELECT"));
+            for (int position : selectPositions) {
+                primary.connection().requireSuccess(replies.get(position), RespCommand.of("SELECT"));
             }
             InfoText info = primary.connection()
-                    .accepted(replies.get(replies.size() - 1), ROLE)
+                    .requireSuccess(replies.get(replies.size() - 1), ROLE)
                     .info();
             String role = info.field("role");
             if (role != null && !role.equals("master")) {
-                throw suspect(primary, primary.address() + " is not a primary of the source any more");
+                throw reportFailure(primary, primary.address() + " is not a primary of the source any more");
             }
-            if (hidesHistory && !primary.process().runId().equals(info.field("run_id"))) {
-                throw suspect(primary, "another server answers at " + primary.address() + " of the source");
+            if (hidesReplicationId && !primary.process().runId().equals(info.field("run_id"))) {
+                throw reportFailure(primary, "another server answers at " + primary.address() + " of the source");
             }
             // No feed reports the keys that the server loaded while it was a replica.
             if (SourceProcess.of(info, info).wasPromotedSince(primary.process())) {
-                throw suspect(primary, primary.address() + " of the source has been a replica meanwhile");
+                throw reportFailure(primary, primary.address() + " of the source has been a replica meanwhile");
             }
         }
     }

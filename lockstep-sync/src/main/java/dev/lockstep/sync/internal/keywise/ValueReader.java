@@ -2,15 +2,15 @@ package dev.lockstep.sync.internal.keywise;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Pending;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
-import dev.lockstep.sync.internal.keywise.SourcePrimaries.Question;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.keywise.SourcePrimaries.Request;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -25,7 +25,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Reads whole values at the primaries that have them, also while their slots move. Confined to one thread. */
+/**
+ * Reads values with DUMP, together with their expiry times, from the source primaries that own them. Follows ASK redirects during slot
+ * migration. Confined to one thread.
+ */
 final class ValueReader {
 
     private static final Logger LOG = LoggerFactory.getLogger(ValueReader.class);
@@ -35,62 +38,61 @@ final class ValueReader {
 
     private static final long TOLERANCE_WITHOUT_MULTI_MILLIS = 100;
 
-    private static final CommandWords MULTI = CommandWords.of("MULTI");
-    private static final CommandWords EXEC = CommandWords.of("EXEC");
-    private static final CommandWords TIME = CommandWords.of("TIME");
-    private static final CommandWords ASKING = CommandWords.of("ASKING");
+    private static final RespCommand MULTI = RespCommand.of("MULTI");
+    private static final RespCommand EXEC = RespCommand.of("EXEC");
+    private static final RespCommand TIME = RespCommand.of("TIME");
+    private static final RespCommand ASKING = RespCommand.of("ASKING");
 
     /**
-     * @param payload as DUMP gives it; null if there is no such key
-     * @param expireAt milliseconds since 1970; -1 if it does not expire
-     * @param toleranceMillis by how much another reading of that time may differ
-     * @param summary the answer to the question that went with the read; nil without one
+     * @param payload the reply to DUMP; null if there is no such key
+     * @param expireAtMillis epoch time; -1 if the key does not expire
+     * @param toleranceMillis by how much another read of that time may differ
+     * @param summary the reply to the summary command, which fingerprints a stream or HyperLogLog; nil without one
      */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
     record Value(
             DatabaseKey key,
             String shard,
             byte @Nullable [] payload,
-            long expireAt,
+            long expireAtMillis,
             long toleranceMillis,
             Reply summary) {}
 
     /**
-     * @param asking whether the primary only imports the key's slot
-     * @param withoutMulti whether to do without a transaction, which a server refuses when its memory is used up
-     * @param summary a question to ask at the end of the transaction
+     * @param asking whether to send ASKING, because the primary is importing the key's slot
+     * @param withoutMulti whether to avoid a transaction, which a server refuses when it is out of memory
+     * @param summary an extra command at the end of the transaction
      */
     private record Attempt(
             DatabaseKey key,
             Primary primary,
             boolean asking,
             boolean withoutMulti,
-            @Nullable CommandWords summary) {}
+            @Nullable RespCommand summary) {}
 
     private final SourcePrimaries source;
 
-    /** The names of the commands that would only spare reads, and that the source has refused. */
-    private final Set<String> refused = new HashSet<>();
+    private final Set<String> refusedOptionalCommands = new HashSet<>();
 
     ValueReader(SourcePrimaries source) {
         this.source = source;
     }
 
     /** About how many bytes each of these values has: 0 if there is none, -1 if the source does not say. */
-    long[] sizes(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        return askOwners(keys, key -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())).stream()
+    long[] readSizes(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        return executeAtOwners(keys, key -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())).stream()
                 .mapToLong(size -> size instanceof Reply.Nil ? 0 : size.number(-1))
                 .toArray();
     }
 
     /** Those of these keys that are streams, as far as the source says. */
-    List<DatabaseKey> streams(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        if (refused.contains("TYPE")) {
+    List<DatabaseKey> findStreams(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        if (refusedOptionalCommands.contains("TYPE")) {
             return List.of();
         }
-        List<Reply> types = askOwners(keys, key -> CommandWords.of(ascii("TYPE"), key.bytes()));
+        List<Reply> types = executeAtOwners(keys, key -> RespCommand.of(ascii("TYPE"), key.bytes()));
         if (types.stream().anyMatch(ValueReader::isRefusal)) {
-            refused.add("TYPE");
+            refusedOptionalCommands.add("TYPE");
         }
         return IntStream.range(0, keys.size())
                 .filter(i -> "stream".equals(types.get(i).string()))
@@ -100,14 +102,14 @@ final class ValueReader {
 
     private static boolean isRefusal(Reply reply) {
         return reply instanceof Reply.Failure failure
-                && !failure.isPassing()
+                && !failure.isTransient()
                 && !failure.isSlotMove()
                 && !failure.is(ErrorCode.OOM);
     }
 
-    /** Those of these keys that their owners lack, or give no answer about. Only {@link #read} is certain. */
-    List<DatabaseKey> possiblyMissing(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        List<Reply> replies = askOwners(keys, key -> CommandWords.of(ascii("EXISTS"), key.bytes()));
+    /** Those of these keys that their owners lack, or give no answer about. Only {@link #readAsync} is certain. */
+    List<DatabaseKey> findPossiblyMissing(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        List<Reply> replies = executeAtOwners(keys, key -> RespCommand.of(ascii("EXISTS"), key.bytes()));
         return IntStream.range(0, keys.size())
                 .filter(i -> replies.get(i).number(0) == 0)
                 .mapToObj(keys::get)
@@ -117,9 +119,9 @@ final class ValueReader {
     /** How many of these keys the source certainly lacks. */
     long countMissing(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         long missing = 0;
-        for (Reply reply : askOwners(keys, key -> CommandWords.of(ascii("EXISTS"), key.bytes()))) {
+        for (Reply reply : executeAtOwners(keys, key -> RespCommand.of(ascii("EXISTS"), key.bytes()))) {
             if (reply instanceof Reply.Failure failure && !failure.code().isRedirect()) {
-                throw refusal("The source answered EXISTS with: ", failure);
+                throw readError("The source answered EXISTS with: ", failure);
             }
             missing += reply.number(1) == 0 ? 1 : 0;
         }
@@ -127,28 +129,28 @@ final class ValueReader {
     }
 
     /** The answer of each key's owner to one command, which may be an error. */
-    List<Reply> askOwners(List<DatabaseKey> keys, Function<DatabaseKey, CommandWords> command)
+    List<Reply> executeAtOwners(List<DatabaseKey> keys, Function<DatabaseKey, RespCommand> command)
             throws RetryLaterException, InterruptedException {
-        List<Question> questions = new ArrayList<>();
+        List<Request> requests = new ArrayList<>();
         for (DatabaseKey key : keys) {
-            Primary owner =
-                    Objects.requireNonNullElse(source.ownerOf(key), source.all().get(0));
-            questions.add(new Question(owner, key.database(), List.of(command.apply(key))));
+            Primary owner = Objects.requireNonNullElse(
+                    source.ownerOf(key), source.primaries().get(0));
+            requests.add(new Request(owner, key.database(), List.of(command.apply(key))));
         }
-        return source.ask(questions).stream().map(replies -> replies.get(0)).toList();
+        return source.execute(requests).stream().map(replies -> replies.get(0)).toList();
     }
 
     /**
-     * Begins to read each key together with its expiry time.
+     * Starts to read each key together with its expiry time.
      *
-     * @param summaries a question for some of the keys, whose answer must be of the same moment as the value
-     * @param times receives how long the reads took the source; null if that is of no interest
-     * @param unread receives the keys that cannot be read at this moment
+     * @param summaries an extra command for some keys, which must run atomically with the DUMP
+     * @param timer measures the time spent by the source; null to skip that
+     * @param unread collects the keys that cannot be read right now
      */
-    Pending<List<Value>> read(
+    Pending<List<Value>> readAsync(
             List<DatabaseKey> keys,
-            Map<DatabaseKey, CommandWords> summaries,
-            @Nullable ReadTimes times,
+            Map<DatabaseKey, RespCommand> summaries,
+            @Nullable ReadTimer timer,
             List<DatabaseKey> unread) {
         List<Attempt> attempts = new ArrayList<>();
         for (DatabaseKey key : keys) {
@@ -156,52 +158,52 @@ final class ValueReader {
             if (owner == null) {
                 unread.add(key);
             } else {
-                CommandWords summary = summaries.get(key);
+                RespCommand summary = summaries.get(key);
                 attempts.add(new Attempt(
                         key,
                         owner,
                         false,
                         false,
-                        summary == null || refused.contains(summary.name()) ? null : summary));
+                        summary == null || refusedOptionalCommands.contains(summary.name()) ? null : summary));
             }
         }
-        Pending<List<List<Reply>>> sent = send(attempts, times);
-        return () -> values(attempts, sent.await(), times, unread);
+        Pending<List<List<Reply>>> sent = send(attempts, timer);
+        return () -> collectValues(attempts, sent.await(), timer, unread);
     }
 
     /** Call it if keys stayed unread. No read may be pending: its ASK could be followed to the importer of a later move. */
     void followSlotMoves() throws RetryLaterException, InterruptedException {
-        source.readSlots();
+        source.refreshSlots();
     }
 
-    private Pending<List<List<Reply>>> send(List<Attempt> attempts, @Nullable ReadTimes times) {
-        List<Question> questions = attempts.stream().map(ValueReader::question).toList();
-        return times == null ? source.send(questions) : times.send(source, questions);
+    private Pending<List<List<Reply>>> send(List<Attempt> attempts, @Nullable ReadTimer timer) {
+        List<Request> requests = attempts.stream().map(ValueReader::toRequest).toList();
+        return timer == null ? source.send(requests) : timer.send(source, requests);
     }
 
     /** The values in these replies, and those of the further attempts that they call for. */
-    private List<Value> values(
-            List<Attempt> attempts, List<List<Reply>> replies, @Nullable ReadTimes times, List<DatabaseKey> unread)
+    private List<Value> collectValues(
+            List<Attempt> attempts, List<List<Reply>> replies, @Nullable ReadTimer timer, List<DatabaseKey> unread)
             throws RetryLaterException, InterruptedException {
         List<Value> values = new ArrayList<>();
-        List<Attempt> again = new ArrayList<>();
+        List<Attempt> retries = new ArrayList<>();
         for (int i = 0; i < replies.size(); i++) {
             Attempt attempt = attempts.get(i);
-            List<Reply> answers = new ArrayList<>(replies.get(i));
-            Reply summary = attempt.summary() == null ? Reply.Nil.NIL : takeSummary(answers);
-            Reply.Failure failure = firstFailure(answers);
-            Value value = failure == null ? value(attempt, answers, summary) : null;
-            Attempt next = failure == null ? null : nextAttempt(attempt, answers, failure);
+            List<Reply> attemptReplies = new ArrayList<>(replies.get(i));
+            Reply summary = attempt.summary() == null ? Reply.Nil.NIL : takeSummary(attemptReplies);
+            Reply.Failure failure = firstFailure(attemptReplies);
+            Value value = failure == null ? parseValue(attempt, attemptReplies, summary) : null;
+            Attempt next = failure == null ? null : nextAttempt(attempt, attemptReplies, failure);
             if (value != null) {
                 values.add(value);
             } else if (next != null) {
-                again.add(next);
+                retries.add(next);
             } else {
                 unread.add(attempt.key());
             }
         }
-        if (!again.isEmpty()) {
-            values.addAll(values(again, send(again, times).await(), times, unread));
+        if (!retries.isEmpty()) {
+            values.addAll(collectValues(retries, send(retries, timer).await(), timer, unread));
         }
         return values;
     }
@@ -219,9 +221,9 @@ final class ValueReader {
     /** The next attempt; null if the key has to wait. */
     private @Nullable Attempt nextAttempt(Attempt attempt, List<Reply> replies, Reply.Failure failure)
             throws RetryLaterException {
-        CommandWords summary = attempt.summary();
+        RespCommand summary = attempt.summary();
         if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
-            if (refused.add(summary.name())) {
+            if (refusedOptionalCommands.add(summary.name())) {
                 LOG.warn(
                         "The source answered {} with: {}. So sync reads all streams again whenever a consumer group is used, and"
                                 + " with keyspace events all HyperLogLogs after PFCOUNT. Grant +xinfo +getrange to spare it that",
@@ -239,26 +241,27 @@ final class ValueReader {
         if (failure.is(ErrorCode.OOM) && !attempt.withoutMulti()) {
             return new Attempt(attempt.key(), attempt.primary(), attempt.asking(), true, null);
         }
-        throw refusal(attempt.primary().address() + " answered a read of the " + attempt.key() + " with: ", failure);
+        throw readError(attempt.primary().address() + " answered a read of the " + attempt.key() + " with: ", failure);
     }
 
-    private static RetryLaterException refusal(String what, Reply.Failure failure) {
-        return failure.retryOrStop(
-                what + failure.text(),
+    private static RetryLaterException readError(String messagePrefix, Reply.Failure failure) {
+        return failure.toRetryOrThrow(
+                messagePrefix + failure.text(),
                 ". A source without PSYNC is copied key by key, which needs that; --dry-run lists the missing rights");
     }
 
-    private static Question question(Attempt attempt) {
-        ExpiryTimes expiries = attempt.primary().connection().expiries();
+    private static Request toRequest(Attempt attempt) {
+        ExpiryQuery expiries = attempt.primary().connection().expiryQuery();
         byte[] name = attempt.key().bytes();
-        List<CommandWords> expiry =
-                expiries == ExpiryTimes.LEFT ? List.of(expiries.about(name), TIME) : List.of(expiries.about(name));
-        List<CommandWords> reads = new ArrayList<>(expiry);
-        reads.add(CommandWords.of(ascii("DUMP"), name));
-        List<CommandWords> commands = new ArrayList<>();
+        List<RespCommand> expiry = expiries == ExpiryQuery.RELATIVE
+                ? List.of(expiries.commandFor(name), TIME)
+                : List.of(expiries.commandFor(name));
+        List<RespCommand> reads = new ArrayList<>(expiry);
+        reads.add(RespCommand.of(ascii("DUMP"), name));
+        List<RespCommand> commands = new ArrayList<>();
         if (attempt.withoutMulti()) {
             reads.addAll(expiry);
-            for (CommandWords read : reads) {
+            for (RespCommand read : reads) {
                 commands.addAll(attempt.asking() ? List.of(ASKING, read) : List.of(read));
             }
         } else {
@@ -267,12 +270,12 @@ final class ValueReader {
             Optional.ofNullable(attempt.summary()).ifPresent(commands::add);
             commands.add(EXEC);
         }
-        return new Question(attempt.primary(), attempt.key().database(), commands);
+        return new Request(attempt.primary(), attempt.key().database(), commands);
     }
 
     private static Reply.@Nullable Failure firstFailure(List<Reply> replies) {
         for (Reply reply : replies) {
-            Reply.Failure failure = reply instanceof Reply.Failure own ? own : firstFailure(reply.elements());
+            Reply.Failure failure = reply instanceof Reply.Failure direct ? direct : firstFailure(reply.elements());
             if (failure != null) {
                 return failure;
             }
@@ -281,26 +284,28 @@ final class ValueReader {
     }
 
     /** Null if the expiry time changed around a read without a transaction. */
-    private static @Nullable Value value(Attempt attempt, List<Reply> replies, Reply summary) {
+    private static @Nullable Value parseValue(Attempt attempt, List<Reply> replies, Reply summary) {
         List<Reply> reads = attempt.withoutMulti()
                 ? replies.stream()
                         .filter(reply -> !(reply instanceof Reply.Status))
                         .toList()
                 : replies.get(replies.size() - 1).elements();
-        ExpiryTimes expiries = attempt.primary().connection().expiries();
-        boolean isRelative = expiries == ExpiryTimes.LEFT;
-        int dump = isRelative ? 2 : 1;
-        if (reads.size() != (attempt.withoutMulti() ? 2 * dump + 1 : dump + 1)) {
+        ExpiryQuery expiries = attempt.primary().connection().expiryQuery();
+        boolean isRelative = expiries == ExpiryQuery.RELATIVE;
+        // The replies are: expiry (one, or PTTL and TIME), DUMP, and without MULTI the expiry again.
+        int dumpIndex = isRelative ? 2 : 1;
+        if (reads.size() != (attempt.withoutMulti() ? 2 * dumpIndex + 1 : dumpIndex + 1)) {
             throw new OperatorNeededException(attempt.primary().address() + " gave " + reads.size()
                     + " answers to a read of the " + attempt.key() + ", which is not one for each command."
                     + " Is it a Redis or Valkey server?");
         }
-        long expireAt = expiry(expiries, reads);
-        byte[] payload = reads.get(dump).bytes();
+        long expireAtMillis = parseExpireAtMillis(expiries, reads);
+        byte[] payload = reads.get(dumpIndex).bytes();
         if (attempt.withoutMulti()) {
-            long afterwards = expiry(expiries, reads.subList(dump + 1, reads.size()));
-            if (Math.abs(afterwards - expireAt) > (isRelative && expireAt >= 0 ? TOLERANCE_WITHOUT_MULTI_MILLIS : 0)
-                    || (payload != null && expireAt < -1)) {
+            long expireAtAfterMillis = parseExpireAtMillis(expiries, reads.subList(dumpIndex + 1, reads.size()));
+            if (Math.abs(expireAtAfterMillis - expireAtMillis)
+                            > (isRelative && expireAtMillis >= 0 ? TOLERANCE_WITHOUT_MULTI_MILLIS : 0)
+                    || (payload != null && expireAtMillis < -1)) {
                 return null;
             }
         }
@@ -308,12 +313,13 @@ final class ValueReader {
                 attempt.key(),
                 attempt.primary().shard(),
                 payload,
-                Math.max(-1, expireAt),
+                Math.max(-1, expireAtMillis),
                 isRelative ? TOLERANCE_MILLIS : 0,
                 summary);
     }
 
-    private static long expiry(ExpiryTimes expiries, List<Reply> reads) {
-        return expiries.of(reads.get(0), expiries == ExpiryTimes.LEFT ? ExpiryTimes.millis(reads.get(1)) : 0);
+    private static long parseExpireAtMillis(ExpiryQuery expiries, List<Reply> reads) {
+        return expiries.toEpochMillis(
+                reads.get(0), expiries == ExpiryQuery.RELATIVE ? ExpiryQuery.parseTimeMillis(reads.get(1)) : 0);
     }
 }

@@ -1,7 +1,9 @@
 /**
- * Copies a source that refuses PSYNC: reads each key that may have changed as a whole, and writes it to the target.
+ * The key-by-key copy, for sources that refuse PSYNC: each key that may have changed is read with DUMP and written with RESTORE. Changes
+ * are found through change feeds (client tracking or keyspace notifications) and through <em>rounds</em>, which are full scans of both
+ * sides.
  *
- * <p>Knows nothing of snapshots, streams of commands or spools. docs/sync-limits.md says what it promises.
+ * <p>docs/sync-limits.md states the guarantees.
  */
 @NullMarked
 package dev.lockstep.sync.internal.keywise;

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import java.util.Collection;
 import java.util.HashMap;
@@ -10,18 +10,18 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Numbers the contents of one server's databases along its files. A flush starts a new generation, and SWAPDB exchanges two. So a generation
- * and a name identify a key from its first write to the end of the files. Confined to one thread.
+ * Assigns a generation number to the content of each database while one server's AOF files are replayed. A flush starts a new generation,
+ * and SWAPDB exchanges two. So a generation and a name identify a key from its first write to the end of the files. Confined to one thread.
  */
 final class DatabaseGenerations {
 
-    /** @param flush the ordinal of the flush that began the generation; 0 for the snapshot's */
-    private record Origin(int database, int flush) {}
+    /** @param flushOrdinal the ordinal of the flush that began the generation; 0 for the snapshot's */
+    private record Origin(int database, int flushOrdinal) {}
 
-    private final Map<Origin, Integer> numbers;
+    private final Map<Origin, Integer> generationByOrigin;
     private final AtomicInteger counter;
-    private final Map<Integer, Integer> byDatabase = new HashMap<>();
-    private int flushes;
+    private final Map<Integer, Integer> generationByDatabase = new HashMap<>();
+    private int flushCount;
     private int lastFlushAll;
 
     /** @param counter shared by all servers of a load, so that their numbers differ */
@@ -29,49 +29,50 @@ final class DatabaseGenerations {
         this(new ConcurrentHashMap<>(), counter);
     }
 
-    private DatabaseGenerations(Map<Origin, Integer> numbers, AtomicInteger counter) {
-        this.numbers = numbers;
+    private DatabaseGenerations(Map<Origin, Integer> generationByOrigin, AtomicInteger counter) {
+        this.generationByOrigin = generationByOrigin;
         this.counter = counter;
     }
 
     /** For another pass over the same files, which gets the same numbers. */
     DatabaseGenerations fromStart() {
-        return new DatabaseGenerations(numbers, counter);
+        return new DatabaseGenerations(generationByOrigin, counter);
     }
 
     /** The key, with its generation in place of its database. */
     DatabaseKey identify(DatabaseKey key) {
-        return new DatabaseKey(of(key.database()), key.name());
+        return new DatabaseKey(currentGeneration(key.database()), key.name());
     }
 
     /** The generations that were used and not flushed. */
     Collection<Integer> current() {
-        return byDatabase.values();
+        return generationByDatabase.values();
     }
 
-    void apply(ReplicatedCommand command, int database, CommandWords words) {
+    void apply(ReplicatedCommand command, int database, RespCommand args) {
         switch (command) {
             case FLUSHALL -> {
-                byDatabase.clear();
-                lastFlushAll = ++flushes;
+                generationByDatabase.clear();
+                lastFlushAll = ++flushCount;
             }
-            case FLUSHDB -> byDatabase.put(database, number(database, ++flushes));
+            case FLUSHDB -> generationByDatabase.put(database, generationFor(database, ++flushCount));
             case SWAPDB -> {
-                int one = Math.toIntExact(words.number(1));
-                int other = Math.toIntExact(words.number(2));
-                int ofOne = of(one);
-                byDatabase.put(one, of(other));
-                byDatabase.put(other, ofOne);
+                int first = Math.toIntExact(args.number(1));
+                int second = Math.toIntExact(args.number(2));
+                int firstGeneration = currentGeneration(first);
+                generationByDatabase.put(first, currentGeneration(second));
+                generationByDatabase.put(second, firstGeneration);
             }
             default -> {}
         }
     }
 
-    private int of(int database) {
-        return byDatabase.computeIfAbsent(database, unused -> number(database, lastFlushAll));
+    private int currentGeneration(int database) {
+        return generationByDatabase.computeIfAbsent(database, unused -> generationFor(database, lastFlushAll));
     }
 
-    private int number(int database, int flush) {
-        return numbers.computeIfAbsent(new Origin(database, flush), origin -> counter.getAndIncrement());
+    private int generationFor(int database, int flushOrdinal) {
+        return generationByOrigin.computeIfAbsent(
+                new Origin(database, flushOrdinal), origin -> counter.getAndIncrement());
     }
 }

@@ -1,24 +1,24 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.apply.SnapshotCopy;
-import dev.lockstep.sync.internal.apply.SnapshotKeys;
+import dev.lockstep.sync.internal.apply.SnapshotCopier;
+import dev.lockstep.sync.internal.apply.SnapshotInspector;
 import dev.lockstep.sync.internal.command.AllowedLosses;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.file.DataFile;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.file.SoundFile;
-import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.memory.MemoryGuard;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.sink.TargetRefusedException;
-import dev.lockstep.sync.internal.rdb.ModuleData;
-import dev.lockstep.sync.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.StreamStopsException;
+import dev.lockstep.sync.internal.file.DataFile;
+import dev.lockstep.sync.internal.file.VerifiedFile;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.memory.MemoryGuard;
+import dev.lockstep.sync.internal.rdb.ModuleData;
+import dev.lockstep.sync.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetRefusedException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
@@ -26,47 +26,50 @@ import java.util.Map;
 import java.util.concurrent.locks.Lock;
 import org.jspecify.annotations.Nullable;
 
-/** One pass over the files of one server: it checks that the target can take them, or it loads them. Confined to one thread. */
+/**
+ * One pass over a server's RDB and AOF files: either a dry run that checks them against the target, or the actual load. Confined to one
+ * thread.
+ */
 final class FilePass {
 
     /**
-     * Where a server's files go.
+     * The destination and settings of a pass.
      *
-     * @param selection the keys that are taken from this server, and their names
-     * @param rehearsal null to load
+     * @param selection the keys to take from this server, and their names in the target
+     * @param dryRun receives the writes instead of the target; null to load
      * @param filter null to replay all selected keys
-     * @param mayLackKeys whether the target may evict keys meanwhile
-     * @param temporaryKeys is held while a key exists whose name the files of another server may need too
+     * @param allowsEviction whether the target may evict keys during the load
+     * @param tempKeyLock held while a temporary key exists whose name another server's pass may need too
      */
     record Target(
             TargetNodes primaries,
             CopyContext context,
-            Selection selection,
-            @Nullable TargetCheck rehearsal,
+            KeySelection selection,
+            @Nullable TargetCheck dryRun,
             @Nullable ReplayFilter filter,
-            MemoryGuard guard,
-            boolean mayLackKeys,
-            Lock temporaryKeys) {}
+            MemoryGuard memoryGuard,
+            boolean allowsEviction,
+            Lock tempKeyLock) {}
 
     /**
-     * A command reads one of the keys in which a copy builds large values. A load usually skips those, so the check must be repeated
-     * with them.
+     * Thrown if a command reads a temporary key in which a copy built a large value. A load normally skips those keys, so the dry run must
+     * be repeated with them.
      */
-    static final class PartsNeeded extends RuntimeException {}
+    static final class TempKeysNeededException extends RuntimeException {}
 
     private final Target target;
-    private final Expiries expiries;
+    private final LoadExpiries expiries;
     private final ProgressSink progress;
-    private final CommandNames names;
-    private final FileLibraries libraries = new FileLibraries();
-    private final Map<String, byte[]> renamed = new HashMap<>();
-    private final Map<String, byte[]> scripts = new HashMap<>();
+    private final CommandResolver resolver;
+    private final FunctionLibraryTracker libraries = new FunctionLibraryTracker();
+    private final Map<String, byte[]> targetCommandNames = new HashMap<>();
+    private final Map<String, byte[]> scriptsBySha = new HashMap<>();
 
-    FilePass(Target target, Expiries expiries, ProgressSink progress) {
+    FilePass(Target target, LoadExpiries expiries, ProgressSink progress) {
         this.target = target;
         this.expiries = expiries;
         this.progress = progress;
-        this.names = new CommandNames(target.primaries().records());
+        this.resolver = new CommandResolver(target.primaries().recordsConnection());
     }
 
     /**
@@ -74,37 +77,37 @@ final class FilePass {
      *
      * @throws OperatorNeededException names the file and the place
      */
-    Map<String, byte[]> run(SoundData server) throws RetryLaterException, InterruptedException {
-        renamed.putAll(names.shared(server.server().secretNames()));
-        for (SoundFile file : server.files()) {
+    Map<String, byte[]> run(VerifiedServerData server) throws RetryLaterException, InterruptedException {
+        targetCommandNames.putAll(resolver.findSharedRenames(server.server().secretNames()));
+        for (VerifiedFile file : server.files()) {
             if (file.hasSnapshot()) {
                 try {
                     new SnapshotPass().run(file);
                 } catch (IOException e) {
-                    throw DataFile.failure(file.file().path(), e);
+                    throw DataFile.readFailure(file.file().path(), e);
                 }
             }
-            apply(file);
+            applyCommands(file);
         }
-        return libraries.codes();
+        return libraries.codeByName();
     }
 
-    private void apply(SoundFile file) throws RetryLaterException, InterruptedException {
+    private void applyCommands(VerifiedFile file) throws RetryLaterException, InterruptedException {
         CopyContext context = target.context();
         FilePlanner planner = new FilePlanner(
                 context.shape(),
                 context.targetFormat(),
-                new AllowedLosses(context.losses(), context.leftOut()),
+                new AllowedLosses(context.allowedLosses(), context.warnings()),
                 target.selection(),
-                context.wallClock(),
-                expiries.keys(),
-                expiries.fields());
-        long[] at = {file.snapshotEnd()};
-        try (FileCommands commands = new FileCommands(target, planner)) {
-            ForeignWrites foreign = new ForeignWrites(target, commands, names, scripts);
-            CommandWalk.run(file, (unit, index) -> {
+                context.wallClockMillis(),
+                expiries.keyTimes(),
+                expiries.fieldTimes());
+        long[] reportedPosition = {file.snapshotEnd()};
+        try (AofCommandApplier applier = new AofCommandApplier(target, planner)) {
+            OpaqueCommandForwarder forwarder = new OpaqueCommandForwarder(target, applier, resolver, scriptsBySha);
+            AofCommandReader.forEach(file, (unit, index) -> {
                 try {
-                    apply(unit, index, commands, foreign);
+                    applyCommand(unit, index, applier, forwarder);
                 } catch (StreamStopsException e) {
                     throw new OperatorNeededException(
                             e.reason()
@@ -112,74 +115,86 @@ final class FilePass {
                                             ? ""
                                             : ". If the selection is the cause, load all keys into a spare server, and sync the selected ones from there"));
                 }
-                progress.advance(unit.to() - at[0]);
-                at[0] = unit.to();
+                progress.advance(unit.endOffset() - reportedPosition[0]);
+                reportedPosition[0] = unit.endOffset();
             });
-            commands.end();
+            applier.flushAndAwait();
         } catch (TargetRefusedException e) {
-            throw CommandWalk.stop(file, e.place() < 0 ? at[0] : e.place(), e.getMessage());
+            throw AofCommandReader.loadError(
+                    file, e.position() < 0 ? reportedPosition[0] : e.position(), e.getMessage());
         }
-        expiries.noteFields(planner.timedFields());
+        expiries.recordFieldTimes(planner.wroteProvisionalFieldTimes());
     }
 
-    private void apply(Unit unit, int index, FileCommands commands, ForeignWrites foreign)
+    private void applyCommand(
+            ReplicationUnit unit, int index, AofCommandApplier applier, OpaqueCommandForwarder forwarder)
             throws RetryLaterException, InterruptedException {
-        CommandWords written = unit.command(index);
-        CommandWords resolved = names.resolved(written);
+        RespCommand original = unit.command(index);
+        RespCommand resolved = resolver.resolve(original);
         ReplayFilter filter = target.filter();
-        CommandWords words = filter == null ? resolved : filter.apply(unit.database(index), resolved, names);
-        if (words == null) {
+        RespCommand command = filter == null ? resolved : filter.apply(unit.database(index), resolved, resolver);
+        if (command == null) {
             return;
         }
-        Unit named = words == written ? unit : unit.with(index, words);
-        if (!target.selection().map().staging().parts()
+        ReplicationUnit resolvedUnit = command == original ? unit : unit.withCommand(index, command);
+        if (!target.selection().mapping().staging().includesTempKeys()
                 && unit.database(index) == 0
-                && FilePlanner.readsPartKey(words)) {
-            throw new PartsNeeded();
+                && FilePlanner.readsCopyTempKey(command)) {
+            throw new TempKeysNeededException();
         }
-        if (!libraries.take(words) && !swapsStaged(words, commands) && !foreign.take(named, index)) {
-            commands.apply(named, index, resolved == written ? renamed.get(words.name()) : written.bytes(0));
+        if (!libraries.tryApply(command)
+                && !trySwapStagedKeys(command, applier)
+                && !forwarder.tryForward(resolvedUnit, index)) {
+            applier.apply(
+                    resolvedUnit,
+                    index,
+                    resolved == original ? targetCommandNames.get(command.name()) : original.bytes(0));
         }
     }
 
-    /** SWAPDB itself would also swap the keys that are to be left alone. */
-    private boolean swapsStaged(CommandWords words, FileCommands commands)
+    /**
+     * With {@code --existing keep}, emulates SWAPDB on the load's staged keys only, since the real command would also swap the target's
+     * existing keys. Returns whether it handled the command.
+     */
+    private boolean trySwapStagedKeys(RespCommand command, AofCommandApplier applier)
             throws RetryLaterException, InterruptedException {
-        Selection selection = target.selection();
-        if (!words.is(0, "SWAPDB") || !selection.map().staging().all() || selection.spared() != null) {
+        KeySelection selection = target.selection();
+        if (!command.argEquals(0, "SWAPDB")
+                || !selection.mapping().staging().stagesAllKeys()
+                || selection.skippedKeys() != null) {
             return false;
         }
-        int one = selection.databaseAtTarget(Math.toIntExact(words.number(1)));
-        int other = selection.databaseAtTarget(Math.toIntExact(words.number(2)));
-        if (one == other || Math.max(one, other) >= target.context().databases()) {
+        int first = selection.databaseAtTarget(Math.toIntExact(command.number(1)));
+        int second = selection.databaseAtTarget(Math.toIntExact(command.number(2)));
+        if (first == second || Math.max(first, second) >= target.context().databases()) {
             return false;
         }
-        TargetCheck rehearsal = target.rehearsal();
-        if (rehearsal == null) {
-            commands.end();
-            new StagedKeys(target.primaries(), selection.map().staging(), progress).swap(one, other);
+        TargetCheck dryRun = target.dryRun();
+        if (dryRun == null) {
+            applier.flushAndAwait();
+            new StagedKeys(target.primaries(), selection.mapping().staging(), progress).swapDatabases(first, second);
         } else {
-            rehearsal.needOnKeys("RENAME KEY", "MOVE 1");
-            rehearsal.memory().forgetAll();
+            dryRun.requireKeyCommands("RENAME KEY", "MOVE 1");
+            dryRun.memory().forgetAll();
         }
         return true;
     }
 
     /** The part of the pass that concerns one snapshot. */
-    private final class SnapshotPass implements SnapshotCopy.Watch {
+    private final class SnapshotPass implements SnapshotCopier.Callbacks {
 
         private final CopyContext context = target.context();
-        private long at;
+        private long reportedPosition;
 
-        void run(SoundFile file) throws IOException, RetryLaterException, InterruptedException {
+        void run(VerifiedFile file) throws IOException, RetryLaterException, InterruptedException {
             try {
                 copy(file.snapshot());
-                marked(file.snapshotEnd());
+                onAcknowledged(file.snapshotEnd());
             } catch (TargetRefusedException e) {
                 throw new OperatorNeededException(
                         file.file().path() + " cannot be loaded at "
-                                + new SnapshotKeys(file.snapshot())
-                                        .refusalAt(e.place(), String.valueOf(e.getMessage())),
+                                + new SnapshotInspector(file.snapshot())
+                                        .describeErrorAt(e.position(), String.valueOf(e.getMessage())),
                         e);
             } catch (OperatorNeededException e) {
                 throw new OperatorNeededException(file.file().path() + " cannot be loaded. " + e.getMessage(), e);
@@ -187,57 +202,60 @@ final class FilePass {
         }
 
         private void copy(SnapshotBytes snapshot) throws IOException, RetryLaterException, InterruptedException {
-            SnapshotCopy copy = new SnapshotCopy(
+            SnapshotCopier copier = new SnapshotCopier(
                     snapshot,
                     target.primaries(),
                     context.targetFormat(),
                     context.databases(),
                     target.selection(),
-                    context.losses(),
-                    context.leftOut());
-            copy.times(expiries::inSnapshot, expiries.areProvisional() ? expiries.fields() : null);
-            copy.admitBy(target.guard());
-            copy.buildLargeValuesUnder(target.temporaryKeys());
-            TargetCheck rehearsal = target.rehearsal();
-            if (rehearsal != null) {
-                copy.rehearse(rehearsal);
+                    context.allowedLosses(),
+                    context.warnings());
+            copier.setExpiryMapping(
+                    expiries::mapSnapshotExpiry, expiries.areProvisional() ? expiries.fieldTimes() : null);
+            copier.setAdmission(target.memoryGuard());
+            copier.setLargeValueLock(target.tempKeyLock());
+            TargetCheck dryRun = target.dryRun();
+            if (dryRun != null) {
+                copier.enableDryRun(dryRun);
             }
-            copy.run(0, this);
-            if (rehearsal != null) {
-                rehearsal.memory().sourceUsed(copy.facts().number("used-mem", 0));
+            copier.run(0, this);
+            if (dryRun != null) {
+                dryRun.memory().addSourceUsedBytes(copier.facts().number("used-mem", 0));
             }
-            expiries.noteFields(copy.timedFields());
-            copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
+            expiries.recordFieldTimes(copier.wroteProvisionalFieldTimes());
+            copier.facts()
+                    .skippedModuleTypes()
+                    .forEach(type -> context.warnings().accept(ModuleData.notCopiedWarning(type)));
         }
 
         @Override
-        public boolean present(int database, ByteBuffer name) {
+        public boolean acceptKey(int database, ByteBuffer name) {
             DatabaseKey key = new DatabaseKey(database, name);
-            if (target.selection().databaseAtTarget(database) >= context.databases() && !key.isOwn()) {
+            if (target.selection().databaseAtTarget(database) >= context.databases() && !key.isMetadataKey()) {
                 throw new OperatorNeededException("The " + key + " has no place: the target has only "
                         + (context.databases() == 1 ? "database 0" : context.databases() + " databases")
                         + ". Choose with --databases and --map-database");
             }
             ReplayFilter filter = target.filter();
-            return filter == null || filter.takes(key);
+            return filter == null || filter.replays(key);
         }
 
         @Override
-        public void library(byte @Nullable [] code) {
+        public void onLibrary(byte @Nullable [] code) {
             if (code != null) {
                 libraries.add(code);
             }
         }
 
         @Override
-        public boolean takesLibrary() {
+        public boolean shouldSendLibrary() {
             return false;
         }
 
         @Override
-        public void marked(long place) throws RetryLaterException, InterruptedException {
-            progress.advance(place - at);
-            at = place;
+        public void onAcknowledged(long position) throws RetryLaterException, InterruptedException {
+            progress.advance(position - reportedPosition);
+            reportedPosition = position;
         }
     }
 }

@@ -1,24 +1,24 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.apply.Plan;
-import dev.lockstep.sync.internal.apply.Planner;
+import dev.lockstep.sync.internal.apply.ApplyPlan;
+import dev.lockstep.sync.internal.apply.ApplyPlanner;
 import dev.lockstep.sync.internal.command.AllowedLosses;
+import dev.lockstep.sync.internal.command.CommandAdapter;
 import dev.lockstep.sync.internal.command.CommandExpiry;
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.CrossSlotRule;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.TargetFit;
-import dev.lockstep.sync.internal.command.TargetShape;
-import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.TargetCapabilities;
 import dev.lockstep.sync.internal.command.UnitMapping;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.rdb.FieldGrace;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.HashSet;
@@ -26,95 +26,101 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.LongSupplier;
 
-/** Decides what a target is sent for each command of a file. It needs no server. Confined to one thread. */
+/**
+ * Plans what is sent to the target for each command of an AOF file. Expiry times are replaced by provisional ones far in the future, so
+ * that no key expires during the load. Needs no server. Confined to one thread.
+ */
 public final class FilePlanner {
 
-    private final TargetShape shape;
+    private final TargetCapabilities capabilities;
     private final RdbFormat format;
     private final AllowedLosses losses;
-    private final Selection selection;
-    private final LongSupplier wallClock;
-    private final Planner planner;
-    private final Map<ReplicatedCommand, Planner> ofRenamed = new EnumMap<>(ReplicatedCommand.class);
-    private final ProvisionalTimes keys;
-    private final ProvisionalTimes fields;
-    private boolean timedFields;
+    private final KeySelection selection;
+    private final LongSupplier wallClockMillis;
+    private final ApplyPlanner planner;
+    private final Map<ReplicatedCommand, ApplyPlanner> plannersForRenamed = new EnumMap<>(ReplicatedCommand.class);
+    private final ProvisionalTimes keyTimes;
+    private final ProvisionalTimes fieldTimes;
+    private boolean wroteProvisionalFieldTimes;
 
     public FilePlanner(
-            TargetShape shape,
+            TargetCapabilities capabilities,
             RdbFormat format,
             AllowedLosses losses,
-            Selection selection,
-            LongSupplier wallClock,
-            ProvisionalTimes keys,
-            ProvisionalTimes fields) {
-        this.shape = shape;
+            KeySelection selection,
+            LongSupplier wallClockMillis,
+            ProvisionalTimes keyTimes,
+            ProvisionalTimes fieldTimes) {
+        this.capabilities = capabilities;
         this.format = format;
         this.losses = losses;
         this.selection = selection;
-        this.wallClock = wallClock;
-        this.keys = keys;
-        this.fields = fields;
-        this.planner = planner(shape);
+        this.wallClockMillis = wallClockMillis;
+        this.keyTimes = keyTimes;
+        this.fieldTimes = fieldTimes;
+        this.planner = newPlanner(capabilities);
     }
 
-    private Planner planner(TargetShape target) {
-        return new Planner(new TargetFit(target, format, losses), selection, wallClock, new ArrivalTimes());
+    private ApplyPlanner newPlanner(TargetCapabilities target) {
+        return new ApplyPlanner(
+                new CommandAdapter(target, format, losses), selection, wallClockMillis, new ArrivalTimes());
     }
 
-    /** Whether a command makes a key from a value that a copy has built under one of its own keys. */
-    public static boolean readsPartKey(CommandWords words) {
-        ReplicatedCommand command = ReplicatedCommand.of(words);
+    /** Whether a command reads a temporary key in which a copy into the files' server built a value. */
+    public static boolean readsCopyTempKey(RespCommand args) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
         return command != null
-                && (command == ReplicatedCommand.RENAME || command.span() == CrossSlotRule.COMPUTED)
-                && Arrays.stream(command.keys().ifAny(words)).anyMatch(place -> Staging.isPart(words.bytes(place)));
+                && (command == ReplicatedCommand.RENAME || command.crossSlotRule() == CrossSlotRule.COMPUTED)
+                && Arrays.stream(command.keyPositions().indexesOrEmpty(args))
+                        .anyMatch(keyIndex -> Staging.isCopyTempKey(args.bytes(keyIndex)));
     }
 
-    /** Whether a hash field has got a provisional time. */
-    public boolean timedFields() {
-        return timedFields;
+    public boolean wroteProvisionalFieldTimes() {
+        return wroteProvisionalFieldTimes;
     }
 
     /** @throws OperatorNeededException if the target cannot do what this command of the unit does */
-    public void check(Unit unit, int index) throws RetryLaterException, InterruptedException {
-        for (Plan.Step step : plan(unit, index, false).steps()) {
-            if (step instanceof Plan.Step.Local local) {
+    public void check(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
+        for (ApplyPlan.Step step : plan(unit, index, false).steps()) {
+            if (step instanceof ApplyPlan.Step.SlotLocal local) {
                 local.bySlot()
                         .values()
-                        .forEach(commands -> commands.forEach(each -> withProvisionalTimes(each.words())));
+                        .forEach(commands -> commands.forEach(planned -> withProvisionalTimes(planned.args())));
             }
         }
     }
 
     /** @param isRenamed whether the target knows the command under another name */
-    Plan plan(Unit unit, int index, boolean isRenamed) throws RetryLaterException, InterruptedException {
+    ApplyPlan plan(ReplicationUnit unit, int index, boolean isRenamed)
+            throws RetryLaterException, InterruptedException {
         ReplicatedCommand renamed = isRenamed ? ReplicatedCommand.of(unit.command(index)) : null;
-        return (renamed == null ? planner : ofRenamed.computeIfAbsent(renamed, this::knowing))
-                .plan(UnitMapping.of(unit.only(index), selection), (database, command) -> false);
+        return (renamed == null ? planner : plannersForRenamed.computeIfAbsent(renamed, this::plannerSupporting))
+                .plan(UnitMapping.map(unit.withOnlyCommand(index), selection), (database, command) -> false);
     }
 
     /** A planner for a target that has this command, although under another name. */
-    private Planner knowing(ReplicatedCommand command) {
-        Set<ReplicatedCommand> unknown = new HashSet<>(shape.unknown());
-        unknown.remove(command);
-        return planner(new TargetShape(shape.sharded(), shape.databases(), unknown));
+    private ApplyPlanner plannerSupporting(ReplicatedCommand command) {
+        Set<ReplicatedCommand> unsupported = new HashSet<>(capabilities.unsupportedCommands());
+        unsupported.remove(command);
+        return newPlanner(new TargetCapabilities(capabilities.sharded(), capabilities.databaseCount(), unsupported));
     }
 
     /** A planned command with provisional expiry times. */
-    CommandWords withProvisionalTimes(CommandWords words) {
-        ReplicatedCommand command = ReplicatedCommand.of(words);
+    RespCommand withProvisionalTimes(RespCommand args) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
         if (command == null) {
-            return words;
+            return args;
         }
-        boolean ofFields = command == ReplicatedCommand.HPEXPIREAT || command == ReplicatedCommand.HSETEX;
-        CommandWords timed = CommandExpiry.changed(command, words, ofFields ? fields::of : keys::of);
-        timedFields |= ofFields && timed != words;
+        boolean setsFieldExpiry = command == ReplicatedCommand.HPEXPIREAT || command == ReplicatedCommand.HSETEX;
+        RespCommand rewritten = CommandExpiry.mapExpiry(
+                command, args, setsFieldExpiry ? fieldTimes::provisionalMillis : keyTimes::provisionalMillis);
+        wroteProvisionalFieldTimes |= setsFieldExpiry && rewritten != args;
         if (command != ReplicatedCommand.RESTORE) {
-            return timed;
+            return rewritten;
         }
-        byte[] payload = words.bytes(3);
-        byte[] later = FieldGrace.of(payload, format, fields);
-        timedFields |= later != payload;
-        return later == payload ? timed : timed.with(3, later);
+        byte[] payload = args.bytes(3);
+        byte[] rewrittenPayload = FieldGrace.apply(payload, format, fieldTimes);
+        wroteProvisionalFieldTimes |= rewrittenPayload != payload;
+        return rewrittenPayload == payload ? rewritten : rewritten.withArg(3, rewrittenPayload);
     }
 }

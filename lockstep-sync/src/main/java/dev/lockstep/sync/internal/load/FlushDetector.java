@@ -1,27 +1,30 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.ReplicaWait;
-import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** Notices that another client has flushed the target during a load, which itself replays flushes key by key. Confined to one thread. */
+/**
+ * Detects from {@code INFO commandstats} that another client has flushed the target during a load. The load itself replays flushes key by
+ * key, so it never raises these counters. Confined to one thread.
+ */
 final class FlushDetector {
 
-    private record Flushes(long ofAll, long ofDatabase) {}
+    private record FlushCounts(long flushAllCalls, long flushDbCalls) {}
 
     private final CopyContext context;
-    private final Map<NodeAddress, Flushes> baseline = new HashMap<>();
+    private final Map<NodeAddress, FlushCounts> baseline = new HashMap<>();
 
     FlushDetector(CopyContext context) {
         this.context = context;
@@ -33,31 +36,35 @@ final class FlushDetector {
     }
 
     /** Flushes count from now on, or from an earlier call since the last {@link #reset}. */
-    void watch(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        if (!primaries.all().stream().allMatch(primary -> baseline.containsKey(primary.node()))) {
-            read(primaries).forEach(baseline::putIfAbsent);
+    void recordBaseline(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        if (!primaries.all().stream().allMatch(primary -> baseline.containsKey(primary.address()))) {
+            readCounts(primaries).forEach(baseline::putIfAbsent);
         }
     }
 
-    /** Call it before each attempt. It writes the markers of {@link ReplicaWait}, which tell whether a FLUSHDB was of database 0. */
-    void mark(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        watch(primaries);
-        ReplicaWait.by(primaries, context);
+    /**
+     * Records the baseline, and writes {@link ReplicaWait}'s marker keys in database 0. Their absence later shows that a FLUSHDB hit that
+     * database.
+     */
+    void beginAttempt(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        recordBaseline(primaries);
+        ReplicaWait.create(primaries, context);
     }
 
     /** @throws OperatorNeededException if a flush has removed keys of the load */
-    void check(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        for (Map.Entry<NodeAddress, Flushes> each : read(primaries).entrySet()) {
-            Flushes before = baseline.getOrDefault(each.getKey(), each.getValue());
-            boolean ranFlushDb = each.getValue().ofDatabase > before.ofDatabase;
-            if (each.getValue().ofAll > before.ofAll || (ranFlushDb && hasLostDatabaseZero(primaries))) {
+    void requireNoFlush(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        for (Map.Entry<NodeAddress, FlushCounts> entry : readCounts(primaries).entrySet()) {
+            FlushCounts before = baseline.getOrDefault(entry.getKey(), entry.getValue());
+            boolean ranFlushDb = entry.getValue().flushDbCalls > before.flushDbCalls;
+            if (entry.getValue().flushAllCalls > before.flushAllCalls
+                    || (ranFlushDb && hasLostDatabaseZero(primaries))) {
                 throw new OperatorNeededException(
-                        each.getKey() + " was flushed during the load. Stop the client that does so");
+                        entry.getKey() + " was flushed during the load. Stop the client that does so");
             }
             if (ranFlushDb) {
-                context.leftOut()
+                context.warnings()
                         .accept(
-                                each.getKey()
+                                entry.getKey()
                                         + " has run FLUSHDB during the load. If that was in a loaded database, load the files again");
             }
         }
@@ -67,26 +74,27 @@ final class FlushDetector {
         return primaries.isSharded()
                 || (context.selection().hasDatabase(0)
                         && primaries
-                                        .records()
-                                        .ask("GET", context.own().waitMarker(0))
+                                        .recordsConnection()
+                                        .call("GET", context.metadataKeys().waitMarkerKey(0))
                                         .bytes()
                                 == null);
     }
 
-    private static Map<NodeAddress, Flushes> read(TargetNodes primaries)
+    private static Map<NodeAddress, FlushCounts> readCounts(TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
-        Map<NodeAddress, Flushes> flushes = new HashMap<>();
-        CommandWords info = CommandWords.of("INFO", "commandstats");
+        Map<NodeAddress, FlushCounts> flushes = new HashMap<>();
+        RespCommand info = RespCommand.of("INFO", "commandstats");
         List<ServerConnection> nodes = primaries.connections();
-        List<CompletableFuture<Reply>> sent =
+        List<CompletableFuture<Reply>> replies =
                 nodes.stream().map(node -> node.send(info)).toList();
         for (int i = 0; i < nodes.size(); i++) {
             ServerConnection node = nodes.get(i);
             // A service may refuse this section.
             Map<String, Long> calls = CommandStats.calls(
-                    node.awaitOrError(sent.get(i), info).info().text());
+                    node.awaitOrError(replies.get(i), info).info().text());
             flushes.put(
-                    node.node(), new Flushes(calls.getOrDefault("flushall", 0L), calls.getOrDefault("flushdb", 0L)));
+                    node.node(),
+                    new FlushCounts(calls.getOrDefault("flushall", 0L), calls.getOrDefault("flushdb", 0L)));
         }
         return flushes;
     }

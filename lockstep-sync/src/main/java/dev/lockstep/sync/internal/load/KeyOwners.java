@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.key.KeyHashes;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.KeyHashSet;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetNodes;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -16,10 +16,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /**
- * Knows which of several servers holds each key at the end of its files. Confined to one thread.
+ * For a load from several servers' files, determines which server holds each key at the end. Confined to one thread.
  *
- * <p>A key that has moved from one shard to another is in the files of both, and the first deletes it. Nor may one server's
- * {@code FLUSHALL} remove the keys of another. So each server's commands spare the keys that another holds.
+ * <p>A key that migrated between shards is in the files of both, and the first one deletes it. Nor may one server's {@code FLUSHALL} remove
+ * another's keys. So each server's commands skip the keys that another server holds.
  */
 final class KeyOwners {
 
@@ -27,52 +27,52 @@ final class KeyOwners {
     private static final int BYTES_PER_KEY = 128;
 
     private final CopyContext context;
-    private final Map<SoundData, ServerKeys> byServer = new LinkedHashMap<>();
-    private final KeyHashes all;
+    private final Map<VerifiedServerData, ServerKeys> byServer = new LinkedHashMap<>();
+    private final KeyHashSet allKeys;
 
     KeyOwners(CopyContext context) {
         this.context = context;
-        this.all = context.newKeySet();
+        this.allKeys = context.newKeySet();
     }
 
     /** @throws OperatorNeededException if two servers hold the same key */
-    void read(LoadFiles files, TargetNodes primaries, ProgressSink progress)
+    void scan(LoadFiles files, TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
-        List<SoundData> servers = files.servers();
-        long keys = servers.stream().mapToLong(SoundData::keys).sum();
-        if (keys * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {
+        List<VerifiedServerData> servers = files.servers();
+        long keyCount = servers.stream().mapToLong(VerifiedServerData::keyCount).sum();
+        if (keyCount * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {
             throw new OperatorNeededException(
-                    "The files of several servers have " + keys + " keys, and the search for a"
-                            + " key that two of them hold needs a heap of " + (((keys * BYTES_PER_KEY) >> 20) + 1)
+                    "The files of several servers have " + keyCount + " keys, and the search for a"
+                            + " key that two of them hold needs a heap of " + (((keyCount * BYTES_PER_KEY) >> 20) + 1)
                             + " MB. Give Java that much with -Xmx");
         }
-        Map<SoundData, ServerKeys> read = new ConcurrentHashMap<>();
-        files.sides(Runtime.getRuntime().maxMemory() - keys * BYTES_PER_KEY)
-                .run(servers, primaries, context, progress, (taken, nodes, sink) -> {
-                    CommandNames names = new CommandNames(nodes.records());
-                    for (SoundData server : taken) {
-                        ServerKeys own = new ServerKeys();
-                        own.read(server, names, sink);
-                        read.put(server, own);
+        Map<VerifiedServerData, ServerKeys> scanned = new ConcurrentHashMap<>();
+        files.newRunner(Runtime.getRuntime().maxMemory() - keyCount * BYTES_PER_KEY)
+                .run(servers, primaries, context, progress, (assigned, nodes, sink) -> {
+                    CommandResolver resolver = new CommandResolver(nodes.recordsConnection());
+                    for (VerifiedServerData server : assigned) {
+                        ServerKeys serverKeys = new ServerKeys();
+                        serverKeys.visitFiles(server, resolver, sink);
+                        scanned.put(server, serverKeys);
                     }
                 });
-        for (SoundData server : servers) {
-            ServerKeys own = Objects.requireNonNull(read.get(server));
-            boolean repeats = false;
-            for (KeyHashes database : own.byDatabase.values()) {
-                repeats |= !all.addAll(database);
+        for (VerifiedServerData server : servers) {
+            ServerKeys serverKeys = Objects.requireNonNull(scanned.get(server));
+            boolean hasDuplicates = false;
+            for (KeyHashSet database : serverKeys.byDatabase.values()) {
+                hasDuplicates |= !allKeys.addAll(database);
             }
-            if (repeats) {
-                KeyChanges search = key -> refuseIfRepeated(server, own, key);
-                search.read(server, new CommandNames(primaries.records()), progress);
+            if (hasDuplicates) {
+                KeyChangeVisitor search = key -> rejectIfDuplicate(server, serverKeys, key);
+                search.visitFiles(server, new CommandResolver(primaries.recordsConnection()), progress);
             }
-            byServer.put(server, own);
+            byServer.put(server, serverKeys);
         }
     }
 
-    private void refuseIfRepeated(SoundData server, ServerKeys own, DatabaseKey key) {
+    private void rejectIfDuplicate(VerifiedServerData server, ServerKeys serverKeys, DatabaseKey key) {
         byServer.forEach((other, theirs) -> {
-            if (own.has(key) && theirs.has(key)) {
+            if (serverKeys.contains(key) && theirs.contains(key)) {
                 throw new OperatorNeededException("The " + key + " is in "
                         + other.server().name() + " and in "
                         + server.server().name() + "; expected each key in one server's files. Name only one node of"
@@ -82,39 +82,39 @@ final class KeyOwners {
     }
 
     /** The keys that another server than this one holds. */
-    Predicate<DatabaseKey> othersThan(SoundData server) {
-        ServerKeys own = Objects.requireNonNull(byServer.get(server));
-        return key -> !own.has(key) && all.contains(key.database(), key.name());
+    Predicate<DatabaseKey> heldByOthers(VerifiedServerData server) {
+        ServerKeys serverKeys = Objects.requireNonNull(byServer.get(server));
+        return key -> !serverKeys.contains(key) && allKeys.contains(key.database(), key.name());
     }
 
     /** The selected keys of one server. */
-    private final class ServerKeys implements KeyChanges {
-        private final Map<Integer, KeyHashes> byDatabase = new HashMap<>();
+    private final class ServerKeys implements KeyChangeVisitor {
+        private final Map<Integer, KeyHashSet> byDatabase = new HashMap<>();
 
         @Override
-        public void written(DatabaseKey key) {
-            if (!key.isOwn() && context.selection().takesAtSource(key)) {
+        public void onWrite(DatabaseKey key) {
+            if (!key.isMetadataKey() && context.selection().selectsSourceKey(key)) {
                 byDatabase
-                        .computeIfAbsent(key.database(), none -> context.newKeySet())
+                        .computeIfAbsent(key.database(), ignored -> context.newKeySet())
                         .add(key.database(), key.name());
             }
         }
 
         @Override
-        public void deleted(DatabaseKey key) {
-            KeyHashes keys = byDatabase.get(key.database());
+        public void onDelete(DatabaseKey key) {
+            KeyHashSet keys = byDatabase.get(key.database());
             if (keys != null) {
                 keys.remove(key.database(), key.name());
             }
         }
 
         @Override
-        public void flushed(int database) {
+        public void onFlush(int database) {
             byDatabase.keySet().removeIf(number -> database < 0 || number == database);
         }
 
-        boolean has(DatabaseKey key) {
-            KeyHashes keys = byDatabase.get(key.database());
+        boolean contains(DatabaseKey key) {
+            KeyHashSet keys = byDatabase.get(key.database());
             return keys != null && keys.contains(key.database(), key.name());
         }
     }

@@ -2,10 +2,10 @@ package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.LoadResult;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.file.Damage;
 import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -13,67 +13,71 @@ import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Stream;
 
-/** The files of a load, open from the search for damage to its end. Confined to one thread. */
+/**
+ * The RDB and AOF files of a load, grouped by server. They stay open from the integrity check until the load ends. Confined to one thread.
+ */
 final class LoadFiles implements AutoCloseable {
 
-    /** A command is large if it has more than this part of the heap. */
-    private static final int LARGE_PART = 512;
+    /** A command is large if it exceeds the heap size divided by this. */
+    private static final int LARGE_COMMAND_HEAP_DIVISOR = 512;
 
-    private final List<SoundData> servers;
-    private final LoadReport report;
+    private final List<VerifiedServerData> servers;
+    private final LoadReporter reporter;
 
-    LoadFiles(List<ServerFiles> servers, LoadReport report) {
-        this.servers = servers.stream().map(SoundData::new).toList();
-        this.report = report;
+    LoadFiles(List<ServerFiles> servers, LoadReporter reporter) {
+        this.servers = servers.stream().map(VerifiedServerData::new).toList();
+        this.reporter = reporter;
     }
 
     /** Reads each server's files up to their first damage. */
-    void read() throws InterruptedException {
-        report.begin(LoadListener.Phase.READ, 0);
-        long heap = Runtime.getRuntime().maxMemory();
-        Lock large = new ReentrantLock();
-        onEach(
-                SideBySide.within(heap, heap / LARGE_PART),
-                (server, progress) -> read(server, progress, large, heap / LARGE_PART));
-        servers.forEach(server -> server.warnings().forEach(report::warn));
+    void verify() throws InterruptedException {
+        reporter.beginPhase(LoadListener.Phase.READ, 0);
+        long heapBytes = Runtime.getRuntime().maxMemory();
+        Lock largeCommandLock = new ReentrantLock();
+        forEachServer(
+                ParallelRunner.forHeap(heapBytes, heapBytes / LARGE_COMMAND_HEAP_DIVISOR),
+                (server, progress) ->
+                        verifyServer(server, progress, largeCommandLock, heapBytes / LARGE_COMMAND_HEAP_DIVISOR));
+        servers.forEach(server -> server.warnings().forEach(reporter::warn));
     }
 
-    /** It is not known yet how large the commands are. So only the thread that has the lock goes on with one beyond this size. */
-    private static void read(SoundData server, SoundData.Progress progress, Lock large, long size)
+    /** Command sizes are not known yet, so only the thread that holds the lock may buffer one beyond the threshold. */
+    private static void verifyServer(
+            VerifiedServerData server, VerifiedServerData.Progress progress, Lock largeCommandLock, long thresholdBytes)
             throws InterruptedException {
         boolean[] locked = {false};
         try {
-            server.read(new SoundData.Progress() {
+            server.verify(new VerifiedServerData.Progress() {
                 @Override
-                public void read(long bytes) throws InterruptedException {
-                    progress.read(bytes);
+                public void onBytesRead(long bytes) throws InterruptedException {
+                    progress.onBytesRead(bytes);
                 }
 
                 @Override
-                public void holds(long bytes) throws InterruptedException {
-                    if (bytes > size && !locked[0]) {
-                        large.lockInterruptibly();
+                public void onBuffered(long bytes) throws InterruptedException {
+                    if (bytes > thresholdBytes && !locked[0]) {
+                        largeCommandLock.lockInterruptibly();
                         locked[0] = true;
                     }
                 }
             });
         } finally {
             if (locked[0]) {
-                large.unlock();
+                largeCommandLock.unlock();
             }
         }
     }
 
     /** Work on the files of one server, which needs no target. */
-    interface Work {
-        void run(SoundData server, SoundData.Progress progress) throws InterruptedException;
+    interface ServerTask {
+        void run(VerifiedServerData server, VerifiedServerData.Progress progress) throws InterruptedException;
     }
 
-    void onEach(SideBySide sides, Work work) throws InterruptedException {
+    void forEachServer(ParallelRunner runner, ServerTask task) throws InterruptedException {
         try {
-            sides.run(servers, report::advance, (taken, progress) -> {
-                for (SoundData server : taken) {
-                    work.run(server, bytes -> advance(progress, bytes));
+            runner.run(servers, reporter::advance, (assigned, progress) -> {
+                for (VerifiedServerData server : assigned) {
+                    task.run(server, bytes -> advance(progress, bytes));
                 }
             });
         } catch (RetryLaterException e) {
@@ -90,46 +94,49 @@ final class LoadFiles implements AutoCloseable {
     }
 
     /** As many threads as can hold the largest commands of the files in a heap of this size. */
-    SideBySide sides(long heapBytes) {
-        return SideBySide.within(
+    ParallelRunner newRunner(long heapBytes) {
+        return ParallelRunner.forHeap(
                 heapBytes,
-                servers.stream().mapToLong(SoundData::largestCommand).max().orElse(0));
+                servers.stream()
+                        .mapToLong(VerifiedServerData::maxCommandBytes)
+                        .max()
+                        .orElse(0));
     }
 
-    List<SoundData> servers() {
+    List<VerifiedServerData> servers() {
         return servers;
     }
 
-    private Stream<Damage> found() {
-        return servers.stream().map(SoundData::damage).filter(Objects::nonNull);
+    private Stream<Damage> damages() {
+        return servers.stream().map(VerifiedServerData::damage).filter(Objects::nonNull);
     }
 
-    List<Path> damaged() {
-        return found().map(Damage::file).toList();
+    List<Path> damagedFiles() {
+        return damages().map(Damage::file).toList();
     }
 
-    List<String> damage() {
-        return found().map(String::valueOf).toList();
+    List<String> damageMessages() {
+        return damages().map(String::valueOf).toList();
     }
 
-    long bytes() {
-        return servers.stream().mapToLong(SoundData::bytes).sum();
+    long totalBytes() {
+        return servers.stream().mapToLong(VerifiedServerData::intactBytes).sum();
     }
 
-    LoadResult result(long expired, long targetKeys) {
+    LoadResult toResult(long expired, long targetKeys) {
         return new LoadResult(
                 servers.stream().map(server -> server.server().name()).toList(),
-                bytes(),
-                servers.stream().mapToLong(SoundData::keys).sum(),
-                servers.stream().mapToLong(SoundData::commands).sum(),
+                totalBytes(),
+                servers.stream().mapToLong(VerifiedServerData::keyCount).sum(),
+                servers.stream().mapToLong(VerifiedServerData::commandCount).sum(),
                 expired,
                 targetKeys,
-                damage(),
-                report.warnings());
+                damageMessages(),
+                reporter.warnings());
     }
 
     @Override
     public void close() {
-        servers.forEach(SoundData::close);
+        servers.forEach(VerifiedServerData::close);
     }
 }

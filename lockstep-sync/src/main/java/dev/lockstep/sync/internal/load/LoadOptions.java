@@ -3,23 +3,30 @@ package dev.lockstep.sync.internal.load;
 import java.util.OptionalLong;
 
 /**
- * The options of a load that a copy does not have.
+ * The options that apply only to a load of RDB and AOF files, and not to a live copy.
  *
- * @param asOf a time in the past, if each key is to have as long to live as it had at that time
- * @param areOneSource whether servers whose files name slots are the shards of one backup
+ * @param asOfMillis if present, each key gets the TTL that it had at this past epoch time
+ * @param isSingleSource whether file sets that name their slots are the shards of one backup
+ * @param salvages whether damaged files are loaded up to the damage
+ * @param allowsEviction whether the target may evict keys during the load
+ * @param ignoresMemory whether to continue although the data exceeds the target's {@code maxmemory}
  */
 public record LoadOptions(
-        OptionalLong asOf, boolean areOneSource, boolean salvages, boolean allowsEviction, boolean ignoresMemory) {
+        OptionalLong asOfMillis,
+        boolean isSingleSource,
+        boolean salvages,
+        boolean allowsEviction,
+        boolean ignoresMemory) {
 
     public LoadOptions withSalvage(boolean salvage) {
-        return new LoadOptions(asOf, areOneSource, salvage, allowsEviction, ignoresMemory);
+        return new LoadOptions(asOfMillis, isSingleSource, salvage, allowsEviction, ignoresMemory);
     }
 
     public LoadOptions withEviction(boolean allow) {
-        return new LoadOptions(asOf, areOneSource, salvages, allow, ignoresMemory);
+        return new LoadOptions(asOfMillis, isSingleSource, salvages, allow, ignoresMemory);
     }
 
     public LoadOptions ignoringMemory(boolean ignore) {
-        return new LoadOptions(asOf, areOneSource, salvages, allowsEviction, ignore);
+        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignore);
     }
 }

@@ -4,108 +4,113 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.LoadResult;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.memory.TargetFullException;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.ExistingKeys;
-import dev.lockstep.sync.internal.sink.KeyWalk;
 import dev.lockstep.sync.internal.sink.LeaseKeeper;
 import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetRefusedException;
 import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.lang.ref.Reference;
 import java.time.Duration;
 
-/** Takes a target, checks files against it, and loads them. Serves once. Confined to one thread. */
+/**
+ * Runs one load of RDB and AOF files: verifies the files, acquires the lease that keeps other loads and copies out of the target, does a
+ * dry run, and loads, with retries. Single use. Confined to one thread.
+ */
 public final class LoadRun {
     /* The target may lose its last writes in a failover, and no command may run twice. So this class then removes the loaded keys,
      * and loads the files again. */
 
-    private static final int ATTEMPTS = 3;
+    private static final int MAX_ATTEMPTS = 3;
     private static final long POLL_MILLIS = 200;
-    private static final int POLLS_AT_REST = 10;
-    private static final Duration LONGEST_MOVE = Duration.ofMinutes(10);
+    private static final int REQUIRED_STABLE_POLLS = 10;
+    private static final Duration RESHARDING_TIMEOUT = Duration.ofMinutes(10);
 
     /** The check keeps so much of the heap occupied, so that a load that would only just fit fails before the target changes. */
     private static final int RESERVE_BYTES = 4 << 20;
 
-    private static final String PARTIAL = "The target holds a part of the data, perhaps with expiry times that are too"
-            + " late. Load it again with --existing replace";
-    private static final String PARTLY_ADDED =
+    private static final String PARTIAL_LOAD_ADVICE =
+            "The target holds a part of the data, perhaps with expiry times that are too"
+                    + " late. Load it again with --existing replace";
+    private static final String PARTIAL_KEEP_ADVICE =
             "The target's own keys were not written, and it may have got some of the missing ones."
                     + " Load it again with --existing keep";
 
     private final CopyOptions options;
     private final LoadOptions loadOptions;
-    private final LoadReport report;
+    private final LoadReporter reporter;
     private boolean targetChanged;
 
     public LoadRun(CopyOptions options, LoadOptions loadOptions, LoadListener listener) {
         this.options = options;
         this.loadOptions = loadOptions;
-        this.report = new LoadReport(listener);
+        this.reporter = new LoadReporter(listener);
     }
 
-    /** @param loads false to stop after the check */
-    public LoadResult run(LoadSource source, Deployment target, boolean loads) throws InterruptedException {
+    /** @param writesData false to stop after the check */
+    public LoadResult run(LoadSource source, Deployment target, boolean writesData) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(target, threads, "lockstep-target");
-                LoadFiles files = new LoadFiles(source.find(report::warn), report)) {
-            files.read();
-            if (!loadOptions.salvages() && !files.damage().isEmpty()) {
-                throw new OperatorNeededException(String.join(".\n", files.damage()) + ".\nThe target is unchanged. "
-                        + source.advice(files.damaged()));
+                LoadFiles files = new LoadFiles(source.findFiles(reporter::warn), reporter)) {
+            files.verify();
+            if (!loadOptions.salvages() && !files.damageMessages().isEmpty()) {
+                throw new OperatorNeededException(String.join(".\n", files.damageMessages())
+                        + ".\nThe target is unchanged. " + source.damageAdvice(files.damagedFiles()));
             }
-            return checkAndLoad(files, access, loads);
+            return checkAndLoad(files, access, writesData);
         } catch (OperatorNeededException e) {
-            throw e.forUser();
+            throw e.toApiException();
         } finally {
-            report.tellWarnings();
+            reporter.flushWarnings();
         }
     }
 
-    private LoadResult checkAndLoad(LoadFiles files, ServerAccess target, boolean loads) throws InterruptedException {
+    private LoadResult checkAndLoad(LoadFiles files, ServerAccess target, boolean writesData)
+            throws InterruptedException {
         CopyContext context =
-                new CopyContext(target, "files", options, report::warn, System::nanoTime, System::currentTimeMillis);
-        context.fence().useNoPermits();
-        KeptKeys kept = new KeptKeys(report.listener());
-        TargetLoad load = new TargetLoad(context, files, loadOptions, kept);
-        try (LeaseKeeper keeper = takeLease(load, context, loads)) {
-            UnfinishedLoad unfinished;
-            long keys;
+                new CopyContext(target, "files", options, reporter::warn, System::nanoTime, System::currentTimeMillis);
+        context.fence().disablePermits();
+        KeptKeyReporter keptKeys = new KeptKeyReporter(reporter.listener());
+        TargetLoader loader = new TargetLoader(context, files, loadOptions, keptKeys);
+        try (LeaseKeeper leaseKeeper = acquireLease(loader, context, writesData)) {
+            UnfinishedLoadMarker unfinishedMarker;
+            long targetKeyCount;
             try (TargetNodes primaries = context.connect()) {
-                unfinished = new UnfinishedLoad(primaries, context);
-                keys = check(load, primaries, unfinished, context, keeper, loads);
+                unfinishedMarker = new UnfinishedLoadMarker(primaries, context);
+                targetKeyCount = check(loader, primaries, unfinishedMarker, context, leaseKeeper, writesData);
             }
-            if (!loads) {
-                kept.summary(false).ifPresent(report::warn);
-                return files.result(0, keys);
+            if (!writesData) {
+                keptKeys.summary(false).ifPresent(reporter::warn);
+                return files.toResult(0, targetKeyCount);
             }
             boolean done = false;
             try {
-                LoadResult result = load(load, kept, unfinished, context, keeper);
+                LoadResult result = loadWithRetries(loader, keptKeys, unfinishedMarker, context, leaseKeeper);
                 done = true;
                 return result;
             } catch (TargetFullException e) {
                 if (options.existing == Existing.KEEP) {
                     throw e;
                 }
-                removeLoaded(load, unfinished, context);
+                removeLoaded(loader, unfinishedMarker, context);
                 throw new SyncException(
                         e.getMessage()
                                 + ".\nThe loaded keys were removed again, so the target has none of the selected keys",
                         e);
             } finally {
                 if (targetChanged && !done) {
-                    tidy(load, context);
+                    removeTemporaryKeys(loader, context);
                 }
             }
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
@@ -115,16 +120,16 @@ public final class LoadRun {
                     e);
         } catch (InterruptedException e) {
             if (targetChanged) {
-                report.warn(partialAdvice());
+                reporter.warn(partialAdvice());
             }
             throw e;
         }
     }
 
-    /** A full server refuses the lease. If the private keys of a killed load have filled it, they are removed without one. */
-    private LeaseKeeper takeLease(TargetLoad load, CopyContext context, boolean loads)
+    /** A full server refuses the lease. If the temporary keys of a killed load have filled it, they are removed without one. */
+    private LeaseKeeper acquireLease(TargetLoader loader, CopyContext context, boolean writesData)
             throws RetryLaterException, InterruptedException {
-        for (boolean mayClean = loads && options.existing == Existing.KEEP; ; mayClean = false) {
+        for (boolean mayClean = writesData && options.existing == Existing.KEEP; ; mayClean = false) {
             try {
                 return LeaseKeeper.start(context);
             } catch (OperatorNeededException e) {
@@ -134,133 +139,138 @@ public final class LoadRun {
                 if (!mayClean) {
                     throw new OperatorNeededException(
                             e.getMessage() + " Raise its maxmemory, or delete keys"
-                                    + (loads && options.existing == Existing.KEEP
+                                    + (writesData && options.existing == Existing.KEEP
                                             ? ""
                                             : ". If a load with --existing keep was killed, run it again, which removes its temporary keys"),
                             e);
                 }
             }
             try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
-                context.ownership().awaitNoOwner(primaries.records());
-                load.removeLeftovers(primaries, bytes -> context.ownership().awaitNoOwner(primaries.records()));
+                context.lease().awaitNoOwner(primaries.recordsConnection());
+                loader.removeLeftovers(primaries, bytes -> context.lease().awaitNoOwner(primaries.recordsConnection()));
             }
         }
     }
 
     /** The keys of an unfinished load are of no use, and would leave the target nearly full. */
-    private static void removeLoaded(TargetLoad load, UnfinishedLoad unfinished, CopyContext context)
+    private static void removeLoaded(TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, CopyContext context)
             throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = context.connect()) {
-            load.removeSelected(primaries, bytes -> {});
-            unfinished.end(primaries);
+            loader.removeSelected(primaries, bytes -> {});
+            unfinishedMarker.clear(primaries);
         }
     }
 
     private String partialAdvice() {
-        return options.existing == Existing.KEEP ? PARTLY_ADDED : PARTIAL;
+        return options.existing == Existing.KEEP ? PARTIAL_KEEP_ADVICE : PARTIAL_LOAD_ADVICE;
     }
 
     /** Removes the keys that a failed load has written for itself. */
-    private void tidy(TargetLoad load, CopyContext context) {
+    private void removeTemporaryKeys(TargetLoader loader, CopyContext context) {
         try (TargetNodes primaries = context.connect()) {
             ReplicaWait.removeMarkers(primaries);
-            load.removeLeftovers(primaries, bytes -> {});
+            loader.removeLeftovers(primaries, bytes -> {});
             return;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
             // The failure of the load itself says more.
         }
-        report.warn(
+        reporter.warn(
                 "The target may keep keys that begin with lockstep:. The same command removes them when it runs again");
     }
 
     /** Returns how many keys the target has besides those of loads. */
     private long check(
-            TargetLoad load,
+            TargetLoader loader,
             TargetNodes primaries,
-            UnfinishedLoad unfinished,
+            UnfinishedLoadMarker unfinishedMarker,
             CopyContext context,
-            LeaseKeeper keeper,
-            boolean loads)
+            LeaseKeeper leaseKeeper,
+            boolean writesData)
             throws RetryLaterException, InterruptedException {
-        context.ownership().register().join(primaries.records());
+        context.lease().registry().register(primaries.recordsConnection());
         if (options.existing == Existing.FAIL) {
             new ExistingKeys(primaries, context)
                     .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
         }
         if (options.existing == Existing.KEEP) {
-            unfinished.checkForKeep();
+            unfinishedMarker.checkForKeep();
         }
-        report.begin(LoadListener.Phase.CHECK, load.files().bytes());
-        if (loads && options.existing == Existing.KEEP) {
-            load.removeLeftovers(primaries, progress(primaries, keeper)); // they would count against the free memory
+        reporter.beginPhase(LoadListener.Phase.CHECK, loader.files().totalBytes());
+        if (writesData && options.existing == Existing.KEEP) {
+            loader.removeLeftovers(
+                    primaries, progressSink(primaries, leaseKeeper)); // they would count against the free memory
         } else if (options.existing == Existing.KEEP) {
-            load.warnOfLeftovers(primaries, progress(primaries, keeper));
+            loader.warnOfLeftovers(primaries, progressSink(primaries, leaseKeeper));
         }
         byte[] reserve = new byte[RESERVE_BYTES];
         try {
-            if (!load.check(primaries, progress(primaries, keeper)).isCertain()) {
-                report.listener().memoryUnknown();
+            if (!loader.check(primaries, progressSink(primaries, leaseKeeper)).isCertainToFit()) {
+                reporter.listener().memoryUnknown();
             }
         } finally {
             Reference.reachabilityFence(reserve);
         }
         if (options.existing == Existing.WIPE) {
             new ExistingKeys(primaries, context).warnOfWipe();
-        } else if (options.existing == Existing.REPLACE && !loads) {
+        } else if (options.existing == Existing.REPLACE && !writesData) {
             new ExistingKeys(primaries, context).warnOfReplace();
         }
-        return primaries.keyCount() - OwnKeys.LEASE_KEY_COUNT - (unfinished.wasThere() ? 1 : 0);
+        return primaries.keyCount() - MetadataKeys.LEASE_KEY_COUNT - (unfinishedMarker.existedAtStart() ? 1 : 0);
     }
 
-    private LoadResult load(
-            TargetLoad load, KeptKeys kept, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
+    private LoadResult loadWithRetries(
+            TargetLoader loader,
+            KeptKeyReporter keptKeys,
+            UnfinishedLoadMarker unfinishedMarker,
+            CopyContext context,
+            LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
-            try (TargetNodes primaries = attempt == 1 ? connect(context) : connectAtRest(context)) {
-                report.begin(LoadListener.Phase.LOAD, load.files().bytes());
+            try (TargetNodes primaries = attempt == 1 ? connect(context) : connectWhenSlotsStable(context)) {
+                reporter.beginPhase(LoadListener.Phase.LOAD, loader.files().totalBytes());
                 targetChanged = true;
-                new TargetStore(primaries).forgetCopy(); // a stopped copy must not resume on other data
+                new TargetStore(primaries).deleteCopyRecords(); // a stopped copy must not resume on other data
                 if (options.existing == Existing.WIPE) {
                     new ExistingKeys(primaries, context).wipe();
                 } else if (options.existing == Existing.REPLACE || (attempt > 1 && options.existing != Existing.KEEP)) {
-                    load.removeSelected(primaries, progress(primaries, keeper));
+                    loader.removeSelected(primaries, progressSink(primaries, leaseKeeper));
                 }
                 if (options.existing != Existing.KEEP) {
-                    unfinished.begin(primaries);
+                    unfinishedMarker.set(primaries);
                 }
                 if (attempt > 1 || options.existing != Existing.KEEP) {
-                    load.removeLeftovers(primaries, progress(primaries, keeper));
+                    loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
                 }
-                long expired = load.load(primaries, progress(primaries, keeper));
+                long expired = loader.load(primaries, progressSink(primaries, leaseKeeper));
                 awaitReplicas(primaries, context);
-                keeper.throwFailure();
+                leaseKeeper.throwIfFailed();
                 if (options.existing != Existing.KEEP) {
-                    unfinished.end(primaries);
+                    unfinishedMarker.clear(primaries);
                 }
-                kept.summary(true).ifPresent(report::warn);
-                return load.files().result(expired, leave(primaries, keeper));
+                keptKeys.summary(true).ifPresent(reporter::warn);
+                return loader.files().toResult(expired, releaseAndCountKeys(primaries, leaseKeeper));
             } catch (RetryLaterException e) {
                 if (e.code() == ErrorCode.OOM) {
                     throw new OperatorNeededException(e.getMessage() + " Raise the target's maxmemory", e);
                 }
-                if (attempt == ATTEMPTS) {
+                if (attempt == MAX_ATTEMPTS) {
                     throw e;
                 }
-                report.warn("The load starts again, because " + e.getMessage());
+                reporter.warn("The load starts again, because " + e.getMessage());
             }
         }
     }
 
     /** Waits for the end of a failover. */
     private static TargetNodes connect(CopyContext context) throws RetryLaterException, InterruptedException {
-        long since = context.now();
+        long startNanos = context.nowNanos();
         while (true) {
             try {
-                return writable(context, false);
+                return connectWritable(context, false);
             } catch (RetryLaterException e) {
-                if (context.now() - since > context.timeout().toNanos()) {
+                if (context.nowNanos() - startNanos > context.timeout().toNanos()) {
                     throw e;
                 }
                 Thread.sleep(POLL_MILLIS);
@@ -268,22 +278,24 @@ public final class LoadRun {
         }
     }
 
-    /** Also waits for the end of a resharding, which is at rest for a moment after each slot. */
-    private TargetNodes connectAtRest(CopyContext context) throws RetryLaterException, InterruptedException {
-        long since = context.now();
-        for (int pollsAtRest = 0; pollsAtRest < POLLS_AT_REST && context.shape().sharded(); Thread.sleep(POLL_MILLIS)) {
+    /** Also waits for the end of a resharding. That takes several polls, since slots look stable briefly after each migration. */
+    private TargetNodes connectWhenSlotsStable(CopyContext context) throws RetryLaterException, InterruptedException {
+        long startNanos = context.nowNanos();
+        for (int stablePolls = 0;
+                stablePolls < REQUIRED_STABLE_POLLS && context.shape().sharded();
+                Thread.sleep(POLL_MILLIS)) {
             try {
-                writable(context, true).close();
-                pollsAtRest++;
+                connectWritable(context, true).close();
+                stablePolls++;
             } catch (RetryLaterException e) {
                 if (!e.areSlotsMoving()) {
                     break;
                 }
-                if (context.now() - since > LONGEST_MOVE.toNanos()) {
+                if (context.nowNanos() - startNanos > RESHARDING_TIMEOUT.toNanos()) {
                     throw e;
                 }
-                pollsAtRest = 0;
-                report.warn("Slots of the target are moving. The load waits up to " + LONGEST_MOVE.toMinutes()
+                stablePolls = 0;
+                reporter.warn("Slots of the target are moving. The load waits up to " + RESHARDING_TIMEOUT.toMinutes()
                         + " minutes for that to end");
             }
         }
@@ -291,12 +303,12 @@ public final class LoadRun {
     }
 
     /** Connects, and proves by a write that changes nothing that the primaries take writes. */
-    private static TargetNodes writable(CopyContext context, boolean atRest)
+    private static TargetNodes connectWritable(CopyContext context, boolean requireStableSlots)
             throws RetryLaterException, InterruptedException {
         TargetNodes primaries = context.connect();
         try {
-            if (atRest) {
-                KeyWalk.requireNoOpenSlots(primaries);
+            if (requireStableSlots) {
+                TargetKeyScan.requireNoOpenSlots(primaries);
             }
             ReplicaWait.removeMarkers(primaries);
             return primaries;
@@ -307,32 +319,37 @@ public final class LoadRun {
     }
 
     /** Reports progress, and ends the load if the lease or a primary is lost. */
-    private ProgressSink progress(TargetNodes primaries, LeaseKeeper keeper) {
+    private ProgressSink progressSink(TargetNodes primaries, LeaseKeeper leaseKeeper) {
         return bytes -> {
-            if (report.advance(bytes)) {
-                keeper.throwFailure();
-                primaries.check();
+            if (reporter.advance(bytes)) {
+                leaseKeeper.throwIfFailed();
+                primaries.throwIfFailed();
             }
         };
     }
 
     private void awaitReplicas(TargetNodes primaries, CopyContext context)
             throws RetryLaterException, InterruptedException {
-        ReplicaWait replicas = ReplicaWait.by(primaries, context);
+        ReplicaWait replicas = ReplicaWait.create(primaries, context);
         try {
             replicas.await();
         } catch (RetryLaterException e) {
-            report.warn("Only the primaries are known to have all data: " + e.getMessage());
+            reporter.warn("Only the primaries are known to have all data: " + e.getMessage());
         }
-        primaries.check();
+        primaries.throwIfFailed();
     }
 
-    /** Removes the load's own keys, and returns how many others the target has. */
-    private static long leave(TargetNodes primaries, LeaseKeeper keeper)
+    /** Removes the load's metadata keys, and returns how many keys remain in the target. */
+    private static long releaseAndCountKeys(TargetNodes primaries, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
         ReplicaWait.removeMarkers(primaries);
-        keeper.stopRenewing();
-        primaries.records().ask("DEL", primaries.own().owner(), primaries.own().epoch());
+        leaseKeeper.stopRenewing();
+        primaries
+                .recordsConnection()
+                .call(
+                        "DEL",
+                        primaries.metadataKeys().leaseOwnerKey(),
+                        primaries.metadataKeys().leaseEpochKey());
         return primaries.keyCount();
     }
 }

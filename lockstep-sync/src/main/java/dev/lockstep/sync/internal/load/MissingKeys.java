@@ -1,24 +1,24 @@
 package dev.lockstep.sync.internal.load;
 
-import static dev.lockstep.sync.internal.load.LinkedKeys.SKIPPED;
+import static dev.lockstep.sync.internal.load.KeyDependencyGraph.SKIPPED;
 
+import dev.lockstep.sync.internal.command.CanonicalForm;
 import dev.lockstep.sync.internal.command.CommandExpiry;
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.CrossSlotRule;
 import dev.lockstep.sync.internal.command.EffectDecision;
-import dev.lockstep.sync.internal.command.PlainForm;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.key.KeyHashes;
+import dev.lockstep.sync.internal.key.KeyHashSet;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.key.Staging;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.KeyWalk;
-import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.rdb.ValueSize;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -32,16 +32,17 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds what {@code --existing keep} has to replay: the keys that exist at the end of the files, have not expired and are absent from the
- * target, and the keys that these were made from. Thread-safe once it is read.
+ * Determines what a load with {@code --existing keep} must replay: the keys that exist at the end of the files, have not expired and are
+ * absent from the target, plus the keys from which those were derived. Thread-safe after {@link #readTarget}.
  */
 final class MissingKeys {
-    /* The sets identify a key by DatabaseGenerations, and are bounded by the heap. A key that does not fit is replayed, and is dropped
-     * afterwards if the target has it.
+    /* In the sets, a key's database number is replaced by its generation, which follows the database's content through flushes and SWAPDB.
+     * The sets are bounded by the heap. A key that does not fit is replayed, and dropped afterwards if the target has it.
      *
-     * Each replayed key has a rank, by which a load can be divided into rounds. */
+     * To save target memory, a load can be split into rounds (passes over the files). Each replayed key has a rank, a hash bucket that
+     * selects its round. */
 
-    private static final int RANKS = 1 << 16;
+    private static final int RANK_COUNT = 1 << 16;
     private static final int MAX_PATTERN_SORTS = 10_000;
 
     /**
@@ -50,17 +51,18 @@ final class MissingKeys {
      */
     private record Source(@Nullable BitSet slots, DatabaseGenerations generations) {}
 
-    private final Selection selection;
+    private final KeySelection selection;
     private final BitSet sharedSlots;
     private final long expiredBeforeMillis;
-    private final KeyHashes missing;
-    private final KeyHashes expired;
+    private final KeyHashSet missing;
+    private final KeyHashSet expired;
 
-    /** Written after they got a time that has passed. They keep it, unless they were emptied and created again. */
-    private final KeyHashes probablyExpired;
+    /** Keys written after they got an expiry time that has now passed. They keep that time, unless they were emptied and recreated. */
+    private final KeyHashSet probablyExpired;
 
-    private final LinkedKeys linked = new LinkedKeys(Runtime.getRuntime().maxMemory() / 8);
-    private final Map<SoundData, Source> sources = new HashMap<>();
+    private final KeyDependencyGraph dependencies =
+            new KeyDependencyGraph(Runtime.getRuntime().maxMemory() / 8);
+    private final Map<VerifiedServerData, Source> sources = new HashMap<>();
     private final AtomicInteger generationCounter = new AtomicInteger();
     private final Set<Integer> finalGenerations = new HashSet<>();
     private final Map<Integer, Long> expiredByGeneration = new HashMap<>();
@@ -82,11 +84,16 @@ final class MissingKeys {
         this.expired = context.newBoundedKeySet();
     }
 
-    /** @param slots the only slots of which {@code taken} has keys; null for any */
-    void readFiles(SoundData server, Selection taken, @Nullable BitSet slots, CommandNames names, ProgressSink progress)
+    /** @param slots the only slots in which the selection has keys; null for any */
+    void readFiles(
+            VerifiedServerData server,
+            KeySelection serverSelection,
+            @Nullable BitSet slots,
+            CommandResolver resolver,
+            ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         DatabaseGenerations generations = new DatabaseGenerations(generationCounter);
-        new FileReader(taken, generations, names).read(server, names, progress);
+        new KeyStateCollector(serverSelection, generations, resolver).visitFiles(server, resolver, progress);
         finalGenerations.addAll(generations.current());
         sources.put(server, new Source(slots, generations));
     }
@@ -94,18 +101,18 @@ final class MissingKeys {
     /**
      * Call it once, after all files.
      *
-     * @param kept gets each key that both the target and the files have, once
+     * @param keptKeys gets each key that both the target and the files have, once
      */
-    void readTarget(TargetNodes primaries, KeyWalk.Step kept, ProgressSink progress)
+    void readTarget(TargetNodes primaries, TargetKeyScan.PageHandler keptKeys, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
-        progress.follow(KeyWalk.of(primaries, SlotSets.all(), selection, (primary, database, page) -> {
+        progress.runScan(TargetKeyScan.of(primaries, SlotSets.all(), selection, (primary, database, page) -> {
             page.removeIf(name -> !markPresent(DatabaseKey.of(database, name)));
-            kept.take(primary, database, page);
+            keptKeys.onPage(primary, database, page);
         }));
-        linked.assignRanks(this::ownRankOf);
+        dependencies.assignRanks(this::ownRankOf);
         needsAllKeys = patternSorts.size() == MAX_PATTERN_SORTS
                 || patternSorts.stream().anyMatch(key -> rankOf(key) != SKIPPED);
-        for (DatabaseKey key : linked.keys()) {
+        for (DatabaseKey key : dependencies.keys()) {
             if (rankOf(key) != SKIPPED) {
                 setExpired(key, false); // the replay counts it
             }
@@ -113,9 +120,9 @@ final class MissingKeys {
     }
 
     /** Returns whether the files have the key too. */
-    private boolean markPresent(DatabaseKey atTarget) {
+    private boolean markPresent(DatabaseKey targetKey) {
         boolean inFiles = false;
-        for (DatabaseKey key : identities(atTarget)) {
+        for (DatabaseKey key : generationKeysOf(targetKey)) {
             inFiles |= missing.contains(key.database(), key.name());
             missing.remove(key.database(), key.name());
             inFiles |= setExpired(key, false);
@@ -123,16 +130,16 @@ final class MissingKeys {
         return inFiles;
     }
 
-    private List<DatabaseKey> identities(DatabaseKey atTarget) {
+    private List<DatabaseKey> generationKeysOf(DatabaseKey targetKey) {
         List<DatabaseKey> keys = new ArrayList<>(1);
-        if (!selection.takes(atTarget.database(), atTarget.bytes())) {
+        if (!selection.selects(targetKey.database(), targetKey.bytes())) {
             return keys;
         }
-        for (DatabaseKey atSource : selection.atSource(atTarget)) {
-            int slot = KeySlot.of(atSource.name());
+        for (DatabaseKey sourceKey : selection.toSourceKeys(targetKey)) {
+            int slot = KeySlot.of(sourceKey.name());
             for (Source source : sources.values()) {
                 if (source.slots == null || source.slots.get(slot)) {
-                    keys.add(source.generations.identify(atSource));
+                    keys.add(source.generations.identify(sourceKey));
                 }
             }
         }
@@ -141,7 +148,7 @@ final class MissingKeys {
 
     /** Returns whether that has changed anything. */
     private boolean setExpired(DatabaseKey key, boolean isExpired) {
-        if (isExpired && expired.lacks(key.database(), key.name())) {
+        if (isExpired && expired.isKnownAbsent(key.database(), key.name())) {
             expired.add(key.database(), key.name());
         } else if (!isExpired && expired.size() > 0 && expired.contains(key.database(), key.name())) {
             expired.remove(key.database(), key.name());
@@ -153,7 +160,7 @@ final class MissingKeys {
     }
 
     boolean isComplete() {
-        return missing.isComplete() && linked.isComplete();
+        return missing.isComplete() && dependencies.isComplete();
     }
 
     boolean selectsAnyKey() {
@@ -165,41 +172,41 @@ final class MissingKeys {
         return needsAllKeys
                 ? 0
                 : finalGenerations.stream()
-                        .mapToLong(each -> expiredByGeneration.getOrDefault(each, 0L))
+                        .mapToLong(generation -> expiredByGeneration.getOrDefault(generation, 0L))
                         .sum();
     }
 
     /** Whether the load surely adds this key to the target. */
-    synchronized boolean isMissing(DatabaseKey atTarget) {
-        return identities(atTarget).stream()
+    synchronized boolean isMissing(DatabaseKey targetKey) {
+        return generationKeysOf(targetKey).stream()
                 .anyMatch(key -> missing.contains(key.database(), key.name())
-                        && probablyExpired.lacks(key.database(), key.name()));
+                        && probablyExpired.isKnownAbsent(key.database(), key.name()));
     }
 
     /** False if the target had this key, or the files surely end without it. */
-    synchronized boolean mayBeMissing(DatabaseKey atTarget) {
-        return identities(atTarget).stream().anyMatch(key -> !missing.lacks(key.database(), key.name()));
+    synchronized boolean mayBeMissing(DatabaseKey targetKey) {
+        return generationKeysOf(targetKey).stream().anyMatch(key -> !missing.isKnownAbsent(key.database(), key.name()));
     }
 
     private synchronized int rankOf(DatabaseKey key) {
-        return needsAllKeys ? 0 : linked.rankOf(key).orElseGet(() -> ownRankOf(key));
+        return needsAllKeys ? 0 : dependencies.rankOf(key).orElseGet(() -> ownRankOf(key));
     }
 
     private int ownRankOf(DatabaseKey key) {
-        if (!finalGenerations.contains(key.database()) || missing.lacks(key.database(), key.name())) {
+        if (!finalGenerations.contains(key.database()) || missing.isKnownAbsent(key.database(), key.name())) {
             return SKIPPED;
         }
         // Two servers' versions of a key must meet in one round, in which the slot's owner wins.
         return !sharedSlots.isEmpty() && sharedSlots.get(KeySlot.of(key.name()))
                 ? 0
-                : ValueSize.hashOf(key.name()) & (RANKS - 1);
+                : ValueSize.hashOf(key.name()) & (RANK_COUNT - 1);
     }
 
     /** @param round counts from 0 */
-    ReplayFilter filter(SoundData server, int round, int rounds) {
+    ReplayFilter filterForRound(VerifiedServerData server, int round, int rounds) {
         return new ReplayFilter(
                 Objects.requireNonNull(sources.get(server)).generations.fromStart(),
-                key -> (long) rankOf(key) * rounds / RANKS == round);
+                key -> (long) rankOf(key) * rounds / RANK_COUNT == round);
     }
 
     /** What a write leaves of a key. CHANGED says nothing about its expiry time. */
@@ -210,38 +217,38 @@ final class MissingKeys {
         DELETED
     }
 
-    private final class FileReader implements KeyChanges {
-        private final Selection taken;
+    private final class KeyStateCollector implements KeyChangeVisitor {
+        private final KeySelection serverSelection;
         private final DatabaseGenerations generations;
-        private final CommandNames names;
+        private final CommandResolver resolver;
 
-        FileReader(Selection taken, DatabaseGenerations generations, CommandNames names) {
-            this.taken = taken;
+        KeyStateCollector(KeySelection serverSelection, DatabaseGenerations generations, CommandResolver resolver) {
+            this.serverSelection = serverSelection;
             this.generations = generations;
-            this.names = names;
+            this.resolver = resolver;
         }
 
         @Override
-        public void written(DatabaseKey key) {
+        public void onWrite(DatabaseKey key) {
             update(key, State.CHANGED);
         }
 
         @Override
-        public void written(DatabaseKey key, long expireAt) {
-            update(key, expireAt >= 0 && expireAt < expiredBeforeMillis ? State.EXPIRED : State.LIVE);
+        public void onWrite(DatabaseKey key, long expireAtMillis) {
+            update(key, expireAtMillis >= 0 && expireAtMillis < expiredBeforeMillis ? State.EXPIRED : State.LIVE);
         }
 
         @Override
-        public void deleted(DatabaseKey key) {
+        public void onDelete(DatabaseKey key) {
             update(key, State.DELETED);
         }
 
-        private void update(DatabaseKey atSource, State state) {
-            if (!taken.takesAtSource(atSource) || Staging.kind(atSource.bytes()) != null) {
+        private void update(DatabaseKey sourceKey, State state) {
+            if (!serverSelection.selectsSourceKey(sourceKey) || Staging.kindOf(sourceKey.bytes()) != null) {
                 return;
             }
             selectsAnyKey = true;
-            DatabaseKey key = generations.identify(atSource);
+            DatabaseKey key = generations.identify(sourceKey);
             if (state == State.LIVE || state == State.CHANGED) {
                 missing.add(key.database(), key.name());
             } else {
@@ -255,52 +262,52 @@ final class MissingKeys {
         }
 
         @Override
-        public void unknown(int database, CommandWords words) throws RetryLaterException, InterruptedException {
-            List<DatabaseKey> keys = names.keysOf(words).stream()
+        public void onUnknownCommand(int database, RespCommand args) throws RetryLaterException, InterruptedException {
+            List<DatabaseKey> keys = resolver.keysOf(args).stream()
                     .map(name -> DatabaseKey.of(database, name))
                     .toList();
-            keys.forEach(this::written);
-            keys.stream().skip(1).forEach(key -> link(key, keys.get(0), true));
+            keys.forEach(this::onWrite);
+            keys.stream().skip(1).forEach(key -> addDependency(key, keys.get(0), true));
         }
 
         @Override
-        public void known(ReplicatedCommand command, int database, CommandWords words) {
-            generations.apply(command, database, words);
+        public void onKnownCommand(ReplicatedCommand command, int database, RespCommand args) {
+            generations.apply(command, database, args);
             boolean setsExpiry = switch (command) {
-                case SET -> !words.is(words.count() - 1, "KEEPTTL");
+                case SET -> !args.argEquals(args.argCount() - 1, "KEEPTTL");
                 case PEXPIREAT, PERSIST, RESTORE -> true;
                 default -> false;
             };
             if (setsExpiry) {
-                CommandWords plain = PlainForm.of(command, words, database, expiredBeforeMillis);
-                written(
-                        DatabaseKey.of(database, words.bytes(1)),
-                        CommandExpiry.of(command, plain).orElse(-1));
+                RespCommand canonical = CanonicalForm.of(command, args, database, expiredBeforeMillis);
+                onWrite(
+                        DatabaseKey.of(database, args.bytes(1)),
+                        CommandExpiry.expireAtMillis(command, canonical).orElse(-1));
                 return;
             }
-            KeyChanges.super.known(command, database, words);
-            int[] places = command.keys().of(words);
+            KeyChangeVisitor.super.onKnownCommand(command, database, args);
+            int[] keyIndexes = command.keyPositions().indexesIn(args);
             if (command == ReplicatedCommand.MOVE
-                    || (places.length > 1 && command.span() != CrossSlotRule.INDEPENDENT)) {
-                DatabaseKey output = ReplayFilter.outputOf(command, database, words);
-                boolean changesInputs =
-                        command.span() != CrossSlotRule.COMPUTED && command.span() != CrossSlotRule.DUPLICATED;
-                for (int place : command == ReplicatedCommand.COPY ? new int[] {1} : places) {
-                    link(output, DatabaseKey.of(database, words.bytes(place)), changesInputs);
+                    || (keyIndexes.length > 1 && command.crossSlotRule() != CrossSlotRule.INDEPENDENT)) {
+                DatabaseKey output = ReplayFilter.outputOf(command, database, args);
+                boolean changesInputs = command.crossSlotRule() != CrossSlotRule.COMPUTED
+                        && command.crossSlotRule() != CrossSlotRule.DUPLICATED;
+                for (int keyIndex : command == ReplicatedCommand.COPY ? new int[] {1} : keyIndexes) {
+                    addDependency(output, DatabaseKey.of(database, args.bytes(keyIndex)), changesInputs);
                 }
                 if (command == ReplicatedCommand.SORT
-                        && EffectDecision.readsUnnamedKeys(words)
+                        && EffectDecision.readsUnnamedKeys(args)
                         && patternSorts.size() < MAX_PATTERN_SORTS) {
                     patternSorts.add(generations.identify(output));
                 }
             }
         }
 
-        private void link(DatabaseKey output, DatabaseKey input, boolean bothWays) {
+        private void addDependency(DatabaseKey output, DatabaseKey input, boolean bothWays) {
             if (!output.equals(input)) {
-                linked.link(generations.identify(output), generations.identify(input));
+                dependencies.addDependency(generations.identify(output), generations.identify(input));
                 if (bothWays) {
-                    link(input, output, false);
+                    addDependency(input, output, false);
                 }
             }
         }

@@ -1,22 +1,22 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.apply.SnapshotKeys;
+import dev.lockstep.sync.internal.apply.SnapshotInspector;
 import dev.lockstep.sync.internal.command.AllowedLosses;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.TargetShape;
-import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.command.TargetCapabilities;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.file.DataFile;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.file.SoundFile;
+import dev.lockstep.sync.internal.file.VerifiedFile;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -26,94 +26,100 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Takes a load's decisions on the files of one server for a target that can do everything. It needs no server. Serves once. */
+/**
+ * Checks, without a server, whether one server's RDB and AOF files could be loaded, by planning the load for an ideal target that supports
+ * everything. Single use.
+ */
 final class OfflineCheck {
 
-    private static final TargetShape ANY = new TargetShape(false, Integer.MAX_VALUE);
+    private static final TargetCapabilities UNRESTRICTED_TARGET = new TargetCapabilities(false, Integer.MAX_VALUE);
 
     /** This format has expiry times of hash fields, and the newest forms of commands. */
-    private static final RdbFormat FOR_COMMANDS = RdbFormat.REDIS_8_8;
+    private static final RdbFormat COMMAND_FORMAT = RdbFormat.REDIS_8_8;
 
-    private static final int MOST_WARNINGS = 20;
+    private static final int MAX_WARNINGS = 20;
 
     private final Consumer<String> warnings;
     private final Set<String> warned = new HashSet<>();
     private final Map<RdbFormat, FilePlanner> planners = new HashMap<>();
-    private final Map<String, byte[]> scripts = new HashMap<>();
-    private final FileLibraries libraries = new FileLibraries();
-    private final ProvisionalTimes keys = ProvisionalTimes.ofKeys();
-    private final ProvisionalTimes fields = ProvisionalTimes.ofFields();
+    private final Map<String, byte[]> scriptsBySha = new HashMap<>();
+    private final FunctionLibraryTracker libraries = new FunctionLibraryTracker();
+    private final ProvisionalTimes keyTimes = ProvisionalTimes.ofKeys();
+    private final ProvisionalTimes fieldTimes = ProvisionalTimes.ofFields();
 
-    /** @param warnings learns of what only some targets take */
+    /** @param warnings receives a message for data that only some targets support */
     OfflineCheck(Consumer<String> warnings) {
         this.warnings = warnings;
     }
 
     /** Why a load into any target would refuse these files, which have been read; null if it would not. */
     @Nullable
-    String refusal(SoundData server, ProgressSink progress) throws InterruptedException {
+    String findLoadError(VerifiedServerData server, ProgressSink progress) throws InterruptedException {
         try {
-            for (SoundFile file : server.files()) {
+            for (VerifiedFile file : server.files()) {
                 if (file.hasSnapshot()) {
-                    snapshot(file);
+                    checkSnapshot(file);
                 }
-                CommandWalk.run(file, (unit, index) -> {
-                    command(unit, index);
+                AofCommandReader.forEach(file, (unit, index) -> {
+                    checkCommand(unit, index);
                     progress.advance(0);
                 });
             }
         } catch (OperatorNeededException | RetryLaterException e) {
-            if (e instanceof OperatorNeededException refusal && e.getCause() instanceof OutOfMemoryError) {
-                throw refusal; // the check could not be made
+            if (e instanceof OperatorNeededException failure && e.getCause() instanceof OutOfMemoryError) {
+                throw failure; // the check could not be made
             }
             return String.valueOf(e.getMessage());
         }
         return null;
     }
 
-    private void snapshot(SoundFile file) throws RetryLaterException, InterruptedException {
+    private void checkSnapshot(VerifiedFile file) throws RetryLaterException, InterruptedException {
         try {
-            new SnapshotKeys(file.snapshot()).checkAlone(fields, this::warn);
+            new SnapshotInspector(file.snapshot()).checkOffline(fieldTimes, this::warn);
         } catch (IOException e) {
-            throw DataFile.failure(file.file().path(), e);
+            throw DataFile.readFailure(file.file().path(), e);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException(file.file().path() + " cannot be loaded. " + e.getMessage(), e);
         }
     }
 
-    private void command(Unit unit, int index) throws RetryLaterException, InterruptedException {
-        CommandWords words = unit.command(index);
-        ReplicatedCommand command = ReplicatedCommand.of(words);
+    private void checkCommand(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
+        RespCommand args = unit.command(index);
+        ReplicatedCommand command = ReplicatedCommand.of(args);
         if (command == null) {
-            String search = SearchCommands.called(words);
+            String searchCommand = SearchCommands.clientCommandName(args);
             warn(
-                    search != null
-                            ? SearchCommands.leftOut(search)
+                    searchCommand != null
+                            ? SearchCommands.skippedWarning(searchCommand)
                             : "The files have the command '"
-                                    + KeyText.brief(words.bytes(0))
+                                    + KeyText.abbreviate(args.bytes(0))
                                     + "'. Only a target that knows it can take them: one with the same rename-command, or with its module");
         } else if (command == ReplicatedCommand.SCRIPT_LOAD) {
-            ForeignWrites.storeScript(scripts, words.bytes(2));
+            OpaqueCommandForwarder.storeScript(scriptsBySha, args.bytes(2));
         } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
-            ForeignWrites.storeScript(
-                    scripts,
-                    (command == ReplicatedCommand.EVAL ? words : ForeignWrites.withBody(scripts, words)).bytes(1));
+            OpaqueCommandForwarder.storeScript(
+                    scriptsBySha,
+                    (command == ReplicatedCommand.EVAL
+                                    ? args
+                                    : OpaqueCommandForwarder.evalshaToEval(scriptsBySha, args))
+                            .bytes(1));
             warn("The files have scripts, which a load runs again at the target");
-        } else if (!libraries.take(words) && !FilePlanner.readsPartKey(words)) {
+        } else if (!libraries.tryApply(args) && !FilePlanner.readsCopyTempKey(args)) {
             boolean hasPayload = command == ReplicatedCommand.RESTORE || command == ReplicatedCommand.RESTORE_ASKING;
-            planners.computeIfAbsent(hasPayload ? RdbFormat.ofPayload(words.bytes(3)) : FOR_COMMANDS, this::planner)
+            planners.computeIfAbsent(hasPayload ? RdbFormat.ofPayload(args.bytes(3)) : COMMAND_FORMAT, this::newPlanner)
                     .check(unit, index);
         }
     }
 
-    private FilePlanner planner(RdbFormat format) {
+    private FilePlanner newPlanner(RdbFormat format) {
         AllowedLosses losses =
                 new AllowedLosses(EnumSet.allOf(Loss.class), loss -> warn("A load needs --lose. " + loss));
-        return new FilePlanner(ANY, format, losses, Selection.ALL, () -> 0, keys, fields);
+        return new FilePlanner(UNRESTRICTED_TARGET, format, losses, KeySelection.ALL, () -> 0, keyTimes, fieldTimes);
     }
 
     private void warn(String text) {
-        if (warned.size() < MOST_WARNINGS && warned.add(text)) {
+        if (warned.size() < MAX_WARNINGS && warned.add(text)) {
             warnings.accept(text);
         }
     }

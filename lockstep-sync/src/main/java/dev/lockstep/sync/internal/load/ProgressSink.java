@@ -1,23 +1,23 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.sink.KeyWalk;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
 
-/** Learns how far a load is, and ends it by throwing if it must not go on. */
+/** Receives the progress of a load, and may abort it by throwing. */
 @FunctionalInterface
 interface ProgressSink {
 
-    /** So many more bytes of the files are done; 0 for other work. */
+    /** Reports that more bytes of the files have been processed; 0 for other work. */
     void advance(long bytes) throws RetryLaterException, InterruptedException;
 
-    /** Runs a walk to its end, and can end the load after each page. */
-    default void follow(KeyWalk walk) throws RetryLaterException, InterruptedException {
-        while (walk.page()) {
+    /** Runs a scan of the target to its end, with a chance to abort after each page. */
+    default void runScan(TargetKeyScan scan) throws RetryLaterException, InterruptedException {
+        while (scan.scanNextPage()) {
             advance(0);
         }
     }
 
-    /** For so many passes over the files, which together count as one. Not thread-safe. */
+    /** Scales the progress so that several passes over the files count as one. The result is not thread-safe. */
     default ProgressSink dividedBy(int passes) {
         long[] remainder = {0};
         return bytes -> {

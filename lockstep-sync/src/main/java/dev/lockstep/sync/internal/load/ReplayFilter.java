@@ -1,58 +1,63 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.CommandFilter;
 import dev.lockstep.sync.internal.command.CrossSlotRule;
 import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.SelectionDecision;
-import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
 import java.util.List;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Picks the keys and commands of one pass over a server's files. It must see all commands, in order. Confined to one thread. */
+/**
+ * Restricts one pass over a server's RDB and AOF files to a subset of keys, such as those that the target lacks. It must see all commands
+ * in order, to follow keys through flushes and SWAPDB. Confined to one thread.
+ */
 final class ReplayFilter {
 
     private final DatabaseGenerations generations;
     private final Predicate<DatabaseKey> isReplayed;
 
-    /** @param isReplayed must also hold for all inputs of a key; see {@link LinkedKeys} */
+    /** @param isReplayed if true for a key, must also be true for all keys from which that key is derived */
     ReplayFilter(DatabaseGenerations generations, Predicate<DatabaseKey> isReplayed) {
         this.generations = generations;
         this.isReplayed = isReplayed;
     }
 
-    boolean takes(DatabaseKey atSource) {
-        return isReplayed.test(generations.identify(atSource));
+    boolean replays(DatabaseKey sourceKey) {
+        return isReplayed.test(generations.identify(sourceKey));
     }
 
     /** The part of the command that this pass replays; null if there is none. */
     @Nullable
-    CommandWords apply(int database, CommandWords words, CommandNames names)
+    RespCommand apply(int database, RespCommand args, CommandResolver resolver)
             throws RetryLaterException, InterruptedException {
-        ReplicatedCommand command = ReplicatedCommand.of(words);
+        ReplicatedCommand command = ReplicatedCommand.of(args);
         if (command == null) {
-            List<byte[]> keys = names.keysOf(words);
-            return keys.isEmpty() || takes(DatabaseKey.of(database, keys.get(0))) ? words : null;
+            List<byte[]> keys = resolver.keysOf(args);
+            return keys.isEmpty() || replays(DatabaseKey.of(database, keys.get(0))) ? args : null;
         }
-        generations.apply(command, database, words);
-        int[] places = command.keys().ifAny(words);
-        if (places.length == 0) {
-            return words;
+        generations.apply(command, database, args);
+        int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
+        if (keyIndexes.length == 0) {
+            return args;
         }
-        IntPredicate taken = place -> takes(DatabaseKey.of(database, words.bytes(place)));
-        if (command.span() == CrossSlotRule.INDEPENDENT) {
-            return SelectionDecision.some(command, words, places, taken).words();
+        IntPredicate isKeyReplayed = keyIndex -> replays(DatabaseKey.of(database, args.bytes(keyIndex)));
+        if (command.crossSlotRule() == CrossSlotRule.INDEPENDENT) {
+            return CommandFilter.filterIndependentKeys(command, args, keyIndexes, isKeyReplayed)
+                    .args();
         }
-        return takes(outputOf(command, database, words)) ? words : null;
+        return replays(outputOf(command, database, args)) ? args : null;
     }
 
     /** The last key that a command on keys writes. */
-    static DatabaseKey outputOf(ReplicatedCommand command, int database, CommandWords words) {
-        int[] written = command.written(words);
-        int otherDatabase = EffectDecision.otherDatabase(command, words);
-        return DatabaseKey.of(otherDatabase < 0 ? database : otherDatabase, words.bytes(written[written.length - 1]));
+    static DatabaseKey outputOf(ReplicatedCommand command, int database, RespCommand args) {
+        int[] writtenIndexes = command.writtenKeyIndexes(args);
+        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+        return DatabaseKey.of(
+                otherDatabase < 0 ? database : otherDatabase, args.bytes(writtenIndexes[writtenIndexes.length - 1]));
     }
 }

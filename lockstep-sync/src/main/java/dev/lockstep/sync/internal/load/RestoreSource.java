@@ -2,51 +2,52 @@ package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.archive.AofFolderWriter;
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.MomentChoice;
-import dev.lockstep.sync.internal.archive.PlainFolder;
+import dev.lockstep.sync.internal.archive.MomentSelector;
 import dev.lockstep.sync.internal.archive.RestorePoint;
-import dev.lockstep.sync.internal.archive.StaleNote;
-import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.sync.internal.archive.StaleMarkerFile;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.file.ServerFiles;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** The files of one moment of a backup. Immutable. */
+/** Supplies the files of one restore point of a backup, for a load or an export. Immutable. */
 public record RestoreSource(BackupFolder backup, RestorePoint point) implements LoadSource {
 
     @Override
-    public List<ServerFiles> find(Consumer<String> warnings) {
-        StaleNote.read(backup.folder()).ifPresent(reason -> warnings.accept("The backup is stale: " + reason));
+    public List<ServerFiles> findFiles(Consumer<String> warnings) {
+        StaleMarkerFile.read(backup.folder()).ifPresent(reason -> warnings.accept("The backup is stale: " + reason));
         return point.files(warnings);
     }
 
     @Override
-    public String advice(List<Path> damaged) {
-        return MomentChoice.advice(backup, damaged, point.time());
+    public String damageAdvice(List<Path> damaged) {
+        return MomentSelector.damageAdvice(backup, damaged, point.time());
     }
 
-    /** Searches the files for damage, and writes a server's folder for each shard. */
-    public void writeInto(Path folder, LoadListener listener) throws InterruptedException {
-        LoadReport report = new LoadReport(listener);
-        try (LoadFiles files = new LoadFiles(find(report::warn), report)) {
-            files.read();
-            if (!files.damage().isEmpty()) {
-                throw new SyncException(String.join(".\n", files.damage()) + ".\n" + advice(files.damaged()));
+    /** Verifies the files, and writes a Redis data directory for each shard. */
+    public void exportTo(Path folder, LoadListener listener) throws InterruptedException {
+        LoadReporter reporter = new LoadReporter(listener);
+        try (LoadFiles files = new LoadFiles(findFiles(reporter::warn), reporter)) {
+            files.verify();
+            if (!files.damageMessages().isEmpty()) {
+                throw new SyncException(
+                        String.join(".\n", files.damageMessages()) + ".\n" + damageAdvice(files.damagedFiles()));
             }
             List<String> names =
                     point.shards().stream().map(shard -> shard.name()).toList();
-            report.begin(LoadListener.Phase.LOAD, files.bytes());
-            PlainFolder.write(
+            reporter.beginPhase(LoadListener.Phase.LOAD, files.totalBytes());
+            AofFolderWriter.write(
                     names,
                     folder,
-                    draft -> files.onEach(
-                            SideBySide.within(Runtime.getRuntime().maxMemory(), 0),
-                            (shard, progress) -> PlainFolder.writeShard(
-                                    shard, draft, names.get(files.servers().indexOf(shard)), progress)));
+                    tempFolder -> files.forEachServer(
+                            ParallelRunner.forHeap(Runtime.getRuntime().maxMemory(), 0),
+                            (shard, progress) -> AofFolderWriter.writeShard(
+                                    shard, tempFolder, names.get(files.servers().indexOf(shard)), progress)));
         } catch (OperatorNeededException e) {
-            throw e.forUser();
+            throw e.toApiException();
         }
     }
 }

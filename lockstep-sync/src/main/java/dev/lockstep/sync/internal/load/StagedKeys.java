@@ -2,28 +2,31 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.key.Staging;
-import dev.lockstep.sync.internal.sink.KeyWalk;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 
-/** Renames, moves and removes the keys that a load has built under private names. Confined to one thread. */
+/**
+ * Renames, moves and deletes the keys that a load has built under temporary (staged) names, which protect the target's existing keys and
+ * other shards' keys. Each operation scans the target. Confined to one thread.
+ */
 final class StagedKeys {
 
     /* A scan may return a key twice, and a key may expire at any time. So a command that does not find its key has not failed. */
 
     /** Gives the commands for one key. */
-    private interface Step {
-        List<CommandWords> of(int database, byte[] name, byte[] real);
+    private interface KeyAction {
+        List<RespCommand> commandsFor(int database, byte[] stagedName, byte[] finalName);
     }
 
     private final TargetNodes primaries;
@@ -36,9 +39,9 @@ final class StagedKeys {
         this.progress = progress;
     }
 
-    boolean exist() throws RetryLaterException, InterruptedException {
+    boolean anyExist() throws RetryLaterException, InterruptedException {
         boolean[] found = {false};
-        each(-1, kind -> true, (database, name, real) -> {
+        forEachStagedKey(-1, kind -> true, (database, stagedName, finalName) -> {
             found[0] = true;
             return List.of();
         });
@@ -46,105 +49,119 @@ final class StagedKeys {
     }
 
     /** Removes all, also those of an earlier load, and returns their number. Uses no command that a full server refuses. */
-    long remove() throws RetryLaterException, InterruptedException {
+    long removeAll() throws RetryLaterException, InterruptedException {
         long[] removed = {0};
-        each(-1, kind -> true, (database, name, real) -> {
+        forEachStagedKey(-1, kind -> true, (database, stagedName, finalName) -> {
             removed[0]++;
-            return List.of(unlink(name));
+            return List.of(unlink(stagedName));
         });
         return removed[0];
     }
 
     /**
-     * Ends the files of one shard: its keys of shared slots get the names that all its other keys have.
+     * Call this after one shard's files. Its keys in slots shared with other shards get the same kind of name as its other keys.
      *
-     * @param yields whether the key of another shard is to win over the one with this real name
+     * @param otherShardWins whether another shard's key takes precedence over the one with this final name
      */
-    void endShard(Predicate<byte[]> yields) throws RetryLaterException, InterruptedException {
-        each(-1, kind -> kind == Staging.Kind.SHARED || kind == Staging.Kind.PART, (database, name, real) -> {
-            if (Staging.kind(name) == Staging.Kind.PART || Staging.kind(real) != null) {
-                return List.of(unlink(name));
-            }
-            byte[] next = staging.all() ? staging.name(Staging.Kind.MISSING, real) : real;
-            return yields.test(real)
-                    ? List.of(CommandWords.of(ascii("RENAMENX"), name, next), unlink(name))
-                    : List.of(CommandWords.of(ascii("RENAME"), name, next));
-        });
+    void finishShard(Predicate<byte[]> otherShardWins) throws RetryLaterException, InterruptedException {
+        forEachStagedKey(
+                -1,
+                kind -> kind == Staging.Kind.SHARED || kind == Staging.Kind.PART,
+                (database, stagedName, finalName) -> {
+                    if (Staging.kindOf(stagedName) == Staging.Kind.PART || Staging.kindOf(finalName) != null) {
+                        return List.of(unlink(stagedName));
+                    }
+                    byte[] next =
+                            staging.stagesAllKeys() ? staging.stagedName(Staging.Kind.MISSING, finalName) : finalName;
+                    return otherShardWins.test(finalName)
+                            ? List.of(RespCommand.of(ascii("RENAMENX"), stagedName, next), unlink(stagedName))
+                            : List.of(RespCommand.of(ascii("RENAME"), stagedName, next));
+                });
     }
 
     /**
-     * Gives each key its real name, unless the target has a key of that name.
+     * Gives each key its final name, unless the target has a key of that name.
      *
      * @param wasMissing false for a key that the target had when the load began; it may have been deleted on purpose since
-     * @param kept gets the other keys that the target turns out to have
+     * @param kept receives the other keys that the target turns out to have
      */
-    void publish(Predicate<DatabaseKey> wasMissing, KeyWalk.Step kept)
+    void publish(Predicate<DatabaseKey> wasMissing, TargetKeyScan.PageHandler kept)
             throws RetryLaterException, InterruptedException {
-        // A real name that is private itself was left by a load into the source.
-        each(
+        // A final name that is itself a staged name was left by a load into the source.
+        forEachStagedKey(
                 -1,
                 kind -> kind == Staging.Kind.MISSING,
-                (database, name, real) -> Staging.kind(real) == null && wasMissing.test(DatabaseKey.of(database, real))
-                        ? List.of(CommandWords.of(ascii("RENAMENX"), name, real), unlink(name))
-                        : List.of(unlink(name)),
+                (database, stagedName, finalName) ->
+                        Staging.kindOf(finalName) == null && wasMissing.test(DatabaseKey.of(database, finalName))
+                                ? List.of(RespCommand.of(ascii("RENAMENX"), stagedName, finalName), unlink(stagedName))
+                                : List.of(unlink(stagedName)),
                 kept);
     }
 
     /** Does what SWAPDB would do if the databases had no other keys. */
-    void swap(int one, int other) throws RetryLaterException, InterruptedException {
-        each(one, kind -> kind == Staging.Kind.MISSING, (database, name, real) -> {
-            byte[] away = staging.name(Staging.Kind.SWAPPED, real);
-            return List.of(CommandWords.of(ascii("RENAME"), name, away), move(away, other));
+    void swapDatabases(int first, int second) throws RetryLaterException, InterruptedException {
+        forEachStagedKey(first, kind -> kind == Staging.Kind.MISSING, (database, stagedName, finalName) -> {
+            byte[] swapName = staging.stagedName(Staging.Kind.SWAPPED, finalName);
+            return List.of(RespCommand.of(ascii("RENAME"), stagedName, swapName), move(swapName, second));
         });
-        each(other, kind -> kind == Staging.Kind.MISSING, (database, name, real) -> List.of(move(name, one)));
-        each(
-                other,
+        forEachStagedKey(
+                second,
+                kind -> kind == Staging.Kind.MISSING,
+                (database, stagedName, finalName) -> List.of(move(stagedName, first)));
+        forEachStagedKey(
+                second,
                 kind -> kind == Staging.Kind.SWAPPED,
-                (database, name, real) ->
-                        List.of(CommandWords.of(ascii("RENAME"), name, staging.name(Staging.Kind.MISSING, real))));
+                (database, stagedName, finalName) -> List.of(RespCommand.of(
+                        ascii("RENAME"), stagedName, staging.stagedName(Staging.Kind.MISSING, finalName))));
     }
 
-    private static CommandWords move(byte[] name, int database) {
-        return CommandWords.of(ascii("MOVE"), name, ascii(Integer.toString(database)));
+    private static RespCommand move(byte[] stagedName, int database) {
+        return RespCommand.of(ascii("MOVE"), stagedName, ascii(Integer.toString(database)));
     }
 
-    private static CommandWords unlink(byte[] name) {
-        return CommandWords.of(ascii("UNLINK"), name);
+    private static RespCommand unlink(byte[] stagedName) {
+        return RespCommand.of(ascii("UNLINK"), stagedName);
     }
 
-    private void each(int only, Predicate<Staging.Kind> kinds, Step step)
+    private void forEachStagedKey(int onlyDatabase, Predicate<Staging.Kind> kinds, KeyAction action)
             throws RetryLaterException, InterruptedException {
-        each(only, kinds, step, (primary, database, keys) -> {});
+        forEachStagedKey(onlyDatabase, kinds, action, (primary, database, keys) -> {});
     }
 
-    private void each(int only, Predicate<Staging.Kind> kinds, Step step, KeyWalk.Step occupied)
+    /**
+     * @param onlyDatabase -1 for all databases
+     * @param occupied receives the names for which RENAMENX found an existing key
+     */
+    private void forEachStagedKey(
+            int onlyDatabase, Predicate<Staging.Kind> kinds, KeyAction action, TargetKeyScan.PageHandler occupied)
             throws RetryLaterException, InterruptedException {
-        KeyWalk walk = new KeyWalk(primaries, SlotSets.all(), Selection.ALL, only, false, (primary, database, keys) -> {
-            List<CommandWords> commands = new ArrayList<>();
-            for (byte[] name : keys) {
-                Staging.Kind kind = Staging.kind(name);
-                if (kind != null && kinds.test(kind)) {
-                    commands.addAll(step.of(database, name, Staging.realName(name)));
-                }
-            }
-            if (!commands.isEmpty()) {
-                occupied.take(primary, database, send(primary, commands));
-            }
-        });
-        progress.follow(walk);
+        TargetKeyScan scan = new TargetKeyScan(
+                primaries, SlotSets.all(), KeySelection.ALL, onlyDatabase, false, (primary, database, keys) -> {
+                    List<RespCommand> commands = new ArrayList<>();
+                    for (byte[] stagedName : keys) {
+                        Staging.Kind kind = Staging.kindOf(stagedName);
+                        if (kind != null && kinds.test(kind)) {
+                            commands.addAll(action.commandsFor(database, stagedName, Staging.finalNameOf(stagedName)));
+                        }
+                    }
+                    if (!commands.isEmpty()) {
+                        occupied.onPage(primary, database, send(primary, commands));
+                    }
+                });
+        progress.runScan(scan);
     }
 
     /** Returns the names that RENAMENX found occupied. */
-    private static List<byte[]> send(TargetNode primary, List<CommandWords> commands)
+    private static List<byte[]> send(TargetNode primary, List<RespCommand> commands)
             throws RetryLaterException, InterruptedException {
-        List<Reply> replies = primary.connection().askAll(commands);
+        List<Reply> replies = primary.connection().callAll(commands);
         List<byte[]> occupied = new ArrayList<>();
         for (int i = 0; i < commands.size(); i++) {
             if (replies.get(i) instanceof Reply.Failure failure
                     && !failure.text().endsWith("no such key")) {
-                primary.connection().accepted(failure, commands.get(i));
+                primary.connection().requireSuccess(failure, commands.get(i));
             }
-            if (commands.get(i).is(0, "RENAMENX") && replies.get(i).number(-1) == 0) {
+            if (commands.get(i).argEquals(0, "RENAMENX") && replies.get(i).number(-1) == 0) {
                 occupied.add(commands.get(i).bytes(2));
             }
         }

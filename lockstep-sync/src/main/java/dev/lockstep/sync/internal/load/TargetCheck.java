@@ -1,219 +1,227 @@
 package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.Existing;
-import dev.lockstep.sync.internal.apply.Rehearsal;
+import dev.lockstep.sync.internal.apply.DryRunSink;
+import dev.lockstep.sync.internal.command.CommandEffect;
 import dev.lockstep.sync.internal.command.CommandExpiry;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Effect;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.memory.MemoryNeed;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.KeyWalk;
-import dev.lockstep.sync.internal.sink.Sweep;
-import dev.lockstep.sync.internal.sink.TargetNode;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.rdb.Conversion;
-import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.memory.MemoryEstimator;
+import dev.lockstep.sync.internal.rdb.ConvertedValue;
+import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetSweep;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 
-/** Compares all that a load would send with the target's commands, permissions, limits and memory. Confined to one thread. */
-final class TargetCheck implements Rehearsal {
+/**
+ * The dry run of a load: checks everything that the load would send against the target's commands, permissions, size limits and memory.
+ * Confined to one thread.
+ */
+final class TargetCheck implements DryRunSink {
 
     private final TargetNodes primaries;
     private final CopyContext context;
 
-    private final TargetRights rights;
-    private final TargetSizes sizes;
-    private final MemoryNeed memory;
-    private final CommandNames names;
+    private final TargetPermissionProbe permissions;
+    private final TargetSizeLimits sizeLimits;
+    private final MemoryEstimator memory;
+    private final CommandResolver resolver;
 
-    /** Stands for any key in trial commands. The user has access to it, as to the key of the lease. */
-    private final String key;
+    /** A placeholder key for permission probes. The user can access it, since it has the same prefix as the load's lease key. */
+    private final String probeKey;
 
-    private boolean hasTimes;
-    private boolean walksKeys;
-    private boolean bringsKeys;
+    private boolean hasExpiryTimes;
+    private boolean scansTarget;
+    private boolean loadsAnyKey;
 
-    TargetCheck(TargetNodes primaries, CopyContext context, MemoryNeed memory)
+    TargetCheck(TargetNodes primaries, CopyContext context, MemoryEstimator memory)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
         this.context = context;
 
-        this.rights = new TargetRights(primaries, context);
-        this.sizes = new TargetSizes(context);
+        this.permissions = new TargetPermissionProbe(primaries, context);
+        this.sizeLimits = new TargetSizeLimits(context);
         this.memory = memory;
-        this.names = new CommandNames(primaries.records());
-        this.key = context.own().trial();
+        this.resolver = new CommandResolver(primaries.recordsConnection());
+        this.probeKey = context.metadataKeys().probeKey();
     }
 
     @Override
-    public void value(int slot, int database, byte[] name, Conversion value, long expireAt)
+    public void onSnapshotValue(int slot, int database, byte[] name, ConvertedValue value, long expireAtMillis)
             throws IOException, RetryLaterException, InterruptedException {
-        hasTimes |= expireAt >= 0;
-        memory.value(slot, database, name, value, expireAt);
+        hasExpiryTimes |= expireAtMillis >= 0;
+        memory.addValue(slot, database, name, value, expireAtMillis);
     }
 
     @Override
-    public void keyCommand(int slot, int database, CommandWords words, long payload)
+    public void onSnapshotCommand(int slot, int database, RespCommand args, long payloadBytes)
             throws RetryLaterException, InterruptedException {
-        bringsKeys = bringsKeys || !words.name().matches("FLUSH.*|SWAPDB");
-        TargetNode primary = primaries.of(slot);
+        loadsAnyKey = loadsAnyKey || !args.name().matches("FLUSH.*|SWAPDB");
+        TargetNode primary = primaries.nodeOf(slot);
         if (database != 0) {
-            rights.need(primary, CommandWords.select(database));
+            permissions.require(primary, RespCommand.select(database));
         }
-        rights.need(primary, words);
-        sizes.words(primary, words, payload);
-        ReplicatedCommand command = ReplicatedCommand.of(words);
-        OptionalLong time = command == null ? OptionalLong.empty() : CommandExpiry.of(command, words);
+        permissions.require(primary, args);
+        sizeLimits.checkArguments(primary, args, payloadBytes);
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        OptionalLong expiryMillis =
+                command == null ? OptionalLong.empty() : CommandExpiry.expireAtMillis(command, args);
         if (command != ReplicatedCommand.HPEXPIREAT && command != ReplicatedCommand.HSETEX) {
-            hasTimes |= time.isPresent();
-        } else if (!ProvisionalTimes.takesField(context.targetFormat(), time.orElse(0))) {
+            hasExpiryTimes |= expiryMillis.isPresent();
+        } else if (!ProvisionalTimes.acceptsFieldExpiry(context.targetFormat(), expiryMillis.orElse(0))) {
             throw new OperatorNeededException(
-                    "a field of a hash expires at " + time.orElse(0) + " ms, and Redis takes no time after"
+                    "a field of a hash expires at " + expiryMillis.orElse(0) + " ms, and Redis takes no time after"
                             + " the year 4199. Choose Valkey for a target, or leave the key out with --exclude");
         }
     }
 
     @Override
-    public void command(int slot, int database, CommandWords words) throws RetryLaterException, InterruptedException {
-        keyCommand(slot, database, words, 0);
-        sizes.result(primaries.of(slot), database, words);
-        memory.command(database, names.resolved(words));
-        if (words.is(0, "SWAPDB")) {
-            rights.need("MOVE", key, "0");
+    public void onAofCommand(int slot, int database, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        onSnapshotCommand(slot, database, args, 0);
+        sizeLimits.checkResultingString(primaries.nodeOf(slot), database, args);
+        memory.addCommand(database, resolver.resolve(args));
+        if (args.argEquals(0, "SWAPDB")) {
+            permissions.require("MOVE", probeKey, "0");
         }
     }
 
     @Override
-    public void crossing(int database, Effect.Across effect) throws RetryLaterException, InterruptedException {
-        memory.crossing(database, effect);
-        sizes.forget();
-        Effect.Keyed keyed = effect.keyed();
+    public void onCrossSlotCommand(int database, CommandEffect.CrossSlot effect)
+            throws RetryLaterException, InterruptedException {
+        memory.addCrossSlotCommand(database, effect);
+        sizeLimits.clearTrackedStrings();
+        CommandEffect.KeyedCommand keyed = effect.keyedCommand();
         if (keyed == null) {
-            needSweep();
-        } else if (effect instanceof Effect.Transfer transfer) {
+            requireScanAndUnlink();
+        } else if (effect instanceof CommandEffect.Transfer transfer) {
             if (transfer.element() == null) {
-                keyCommand(transfer.fromSlot(), 0, transfer.peek(), 0);
+                onSnapshotCommand(transfer.fromSlot(), 0, transfer.peekCommand(), 0);
             }
-            keyCommand(transfer.toSlot(), 0, transfer.put(new byte[0]), 0);
-            keyCommand(transfer.fromSlot(), 0, transfer.take(), 0);
+            onSnapshotCommand(transfer.toSlot(), 0, transfer.addCommand(new byte[0]), 0);
+            onSnapshotCommand(transfer.fromSlot(), 0, transfer.removeCommand(), 0);
         } else {
-            rights.need("DUMP", key);
-            rights.need("RESTORE", key, "0", "");
-            if (effect instanceof Effect.Computation computation) {
-                keyCommand(computation.slot(), 0, keyed.words(), 0);
+            permissions.require("DUMP", probeKey);
+            permissions.require("RESTORE", probeKey, "0", "");
+            if (effect instanceof CommandEffect.Computation computation) {
+                onSnapshotCommand(computation.slot(), 0, keyed.args(), 0);
             } else {
-                needTimes();
+                requireExpiryReads();
             }
         }
     }
 
-    /** Notes commands that every primary may be sent, each with a key and these further words. */
-    void needOnKeys(String... lines) throws RetryLaterException, InterruptedException {
-        for (String line : lines) {
-            List<String> words =
-                    new ArrayList<>(List.of(line.replace("KEY", key).split(" ", -1)));
-            words.add(1, key);
-            rights.need(words.toArray(String[]::new));
+    /** Requires commands at every primary. The probe key is inserted after each template's command name, and replaces {@code KEY}. */
+    void requireKeyCommands(String... templates) throws RetryLaterException, InterruptedException {
+        for (String template : templates) {
+            List<String> args =
+                    new ArrayList<>(List.of(template.replace("KEY", probeKey).split(" ", -1)));
+            args.add(1, probeKey);
+            permissions.require(args.toArray(String[]::new));
         }
     }
 
-    MemoryNeed memory() {
+    MemoryEstimator memory() {
         return memory;
     }
 
     /** The files since the last call have no key in common with any others. */
     void endGroup(int number) {
         memory.endGroup(number);
-        sizes.forget();
+        sizeLimits.clearTrackedStrings();
     }
 
-    /** Tries the commands that are left, and leaves the rest of its findings to the check that will {@link #end}. Any thread may. */
-    void handTo(TargetCheck whole) throws RetryLaterException, InterruptedException {
-        rights.end();
-        synchronized (whole) {
-            whole.hasTimes |= hasTimes;
-            whole.walksKeys |= walksKeys;
-            whole.bringsKeys |= bringsKeys;
+    /** Probes the remaining commands, and merges the findings into the check that will {@link #finish}. Any thread may call this. */
+    void mergeInto(TargetCheck overall) throws RetryLaterException, InterruptedException {
+        permissions.verifyPending();
+        synchronized (overall) {
+            overall.hasExpiryTimes |= hasExpiryTimes;
+            overall.scansTarget |= scansTarget;
+            overall.loadsAnyKey |= loadsAnyKey;
         }
     }
 
-    private void needTimes() throws RetryLaterException, InterruptedException {
-        ServerConnection node = primaries.records();
-        needOnKeys(node.expiries().about(new byte[0]).name());
-        if (node.expiries() == ExpiryTimes.LEFT) {
-            rights.need("TIME");
+    private void requireExpiryReads() throws RetryLaterException, InterruptedException {
+        ServerConnection node = primaries.recordsConnection();
+        requireKeyCommands(node.expiryQuery().commandFor(new byte[0]).name());
+        if (node.expiryQuery() == ExpiryQuery.RELATIVE) {
+            permissions.require("TIME");
         }
     }
 
-    private void needSweep() throws RetryLaterException, InterruptedException {
-        needScan();
-        needOnKeys("UNLINK");
+    private void requireScanAndUnlink() throws RetryLaterException, InterruptedException {
+        requireScan();
+        requireKeyCommands("UNLINK");
     }
 
-    private void needScan() throws RetryLaterException, InterruptedException {
-        rights.need("SCAN", "0");
-        walksKeys = true;
+    private void requireScan() throws RetryLaterException, InterruptedException {
+        permissions.require("SCAN", "0");
+        scansTarget = true;
     }
 
     /**
-     * Adds the steps before and after the files.
+     * Checks the commands that the load sends before and after the files.
      *
+     * @param usesStaging whether keys are built under temporary names
      * @throws OperatorNeededException if the load would fail
      */
-    void end(Expiries expiries, boolean stages) throws RetryLaterException, InterruptedException {
-        needOnKeys("SET 1", "DEL", "HGETALL");
+    void finish(LoadExpiries expiries, boolean usesStaging) throws RetryLaterException, InterruptedException {
+        requireKeyCommands("SET 1", "DEL", "HGETALL");
         boolean flushes = context.options().existing == Existing.WIPE;
         if (flushes) {
-            rights.need("MULTI");
-            rights.need("WAIT", "0", "1");
+            permissions.require("MULTI");
+            permissions.require("WAIT", "0", "1");
         }
-        if (stages) {
-            needSweep();
-        } else if (context.options().existing == Existing.REPLACE || (flushes && !rights.permit("FLUSHALL", "ASYNC"))) {
-            needScan();
-            rights.end();
-            if (!rights.permit("UNLINK", key)
-                    && new Sweep(primaries, SlotSets.all(), flushes ? Selection.ALL : context.selection())
-                            .findsSome()) {
-                needSweep();
+        if (usesStaging) {
+            requireScanAndUnlink();
+        } else if (context.options().existing == Existing.REPLACE
+                || (flushes && !permissions.isPermitted("FLUSHALL", "ASYNC"))) {
+            requireScan();
+            permissions.verifyPending();
+            if (!permissions.isPermitted("UNLINK", probeKey)
+                    && new TargetSweep(primaries, SlotSets.all(), flushes ? KeySelection.ALL : context.selection())
+                            .hasKeys()) {
+                requireScanAndUnlink();
             }
         }
         if (expiries.areProvisional()) {
-            walksKeys = true;
-            needOnKeys("PTTL");
+            scansTarget = true;
+            requireKeyCommands("PTTL");
         }
-        if (expiries.areProvisional() && hasTimes) {
-            needScan();
-            needTimes();
-            needOnKeys("PEXPIREAT 1");
+        if (expiries.areProvisional() && hasExpiryTimes) {
+            requireScan();
+            requireExpiryReads();
+            requireKeyCommands("PEXPIREAT 1");
         }
-        if (expiries.hasTimedFields()) {
-            needScan();
-            needOnKeys("TYPE", "HSCAN 0", "HPEXPIRETIME FIELDS 1 f", "HPEXPIREAT 1 FIELDS 1 f");
+        if (expiries.hasProvisionalFieldTimes()) {
+            requireScan();
+            requireKeyCommands("TYPE", "HSCAN 0", "HPEXPIRETIME FIELDS 1 f", "HPEXPIREAT 1 FIELDS 1 f");
         }
-        rights.end();
-        if (walksKeys && primaries.isSharded()) {
-            KeyWalk.requireNoOpenSlots(primaries);
+        permissions.verifyPending();
+        if (scansTarget && primaries.isSharded()) {
+            TargetKeyScan.requireNoOpenSlots(primaries);
         }
     }
 
-    boolean bringsKeys() {
-        return bringsKeys;
+    boolean loadsAnyKey() {
+        return loadsAnyKey;
     }
 
-    /** Whether the user may build a collection by commands. Call it after {@link #end}. */
-    boolean permitsBuilding() throws RetryLaterException, InterruptedException {
-        for (String line : List.of(
+    /** Whether the user may build a collection by commands. Call it after {@link #finish}. */
+    boolean canBuildCollections() throws RetryLaterException, InterruptedException {
+        for (String template : List.of(
                 "HSET KEY f v",
                 "HDEL KEY f",
                 "RPUSH KEY v",
@@ -222,7 +230,7 @@ final class TargetCheck implements Rehearsal {
                 "XADD KEY * f v",
                 "RENAME KEY KEY",
                 "UNLINK KEY")) {
-            if (!rights.permit(line.replace("KEY", key).split(" ", -1))) {
+            if (!permissions.isPermitted(template.replace("KEY", probeKey).split(" ", -1))) {
                 return false;
             }
         }

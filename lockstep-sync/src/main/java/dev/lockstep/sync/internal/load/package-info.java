@@ -1,4 +1,4 @@
-/** Loads the files of servers into a target. */
+/** Loads RDB and AOF files, including those of a backup, into a target deployment. */
 @NullMarked
 package dev.lockstep.sync.internal.load;
 

@@ -1,38 +1,42 @@
 package dev.lockstep.sync.internal.memory;
 
-import dev.lockstep.sync.internal.rdb.Conversion;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.rdb.ConvertedValue;
 import dev.lockstep.sync.internal.rdb.RdbType.Family;
 import dev.lockstep.sync.internal.rdb.ValueSize;
-import dev.lockstep.sync.internal.rdb.ValueSize.Text;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.rdb.ValueSize.StringSize;
 import io.netty.util.collection.IntObjectHashMap;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/** Follows the size of one key through its writes: a lower bound, and a generous estimate. Confined to one thread. */
+/**
+ * Models the memory that one Redis key uses as writes are applied to it. It keeps a lower bound ({@link #minBytes}) and a generous estimate
+ * ({@link #estimatedBytes}), without storing the value. Confined to one thread.
+ */
 final class KeySize {
 
     /** Covers tables that have just doubled, and rounding that the layout does not know. */
-    private static final int SLACK_PER_KEY = 32;
+    private static final int KEY_SLACK_BYTES = 32;
 
-    private static final int SLACK_PER_TABLE_ELEMENT = 32;
+    private static final int TABLE_ELEMENT_SLACK_BYTES = 32;
 
     /** The first node of a skip list has all levels, and XADD allocates the last node of a stream in advance. */
-    private static final int SLACK_PER_SKIP_LIST = 700;
+    private static final int SKIP_LIST_SLACK_BYTES = 700;
 
-    private static final int SLACK_PER_STREAM = 4500;
+    private static final int STREAM_SLACK_BYTES = 4500;
 
-    /** A module's value or a stream's groups in memory, for each byte of its payload. */
+    /** The assumed bytes in memory per payload byte, for module values and stream groups. */
     static final int OPAQUE_EXPANSION = 3;
 
     final Family family;
     private final MemoryLayout layout;
     boolean expires;
 
-    private Text string = Text.NONE;
-    private long elements;
-    private long bytes;
+    private StringSize string = StringSize.NONE;
+    private long elementCount;
+    /** A lower bound on the total size of the elements. */
+    private long elementBytes;
 
     /** What the value may have beyond its lower bound. */
     private long uncertainBytes;
@@ -41,14 +45,14 @@ final class KeySize {
     private long maxElementBytes;
     private long minTableOverhead = Integer.MAX_VALUE;
 
-    /** Of the elements that were added since the last removal. */
+    /** The hash table overhead of the elements added since the last removal. */
     private long addedTableOverhead;
 
     private long maxLength;
     private boolean allIntegers = true;
 
-    /** The bytes of fields and members by their hashes, which tell an update from an addition. */
-    private @Nullable IntObjectHashMap<Integer> members;
+    /** Distinguishes an update of a field or member from an addition. */
+    private @Nullable IntObjectHashMap<Integer> bytesByMemberHash;
 
     private boolean hasUntrackedMembers;
 
@@ -58,20 +62,20 @@ final class KeySize {
     }
 
     /** @param maxTracked how many members it may remember */
-    static KeySize of(Conversion value, MemoryLayout layout, long maxTracked)
+    static KeySize of(ConvertedValue value, MemoryLayout layout, long maxTracked)
             throws IOException, RetryLaterException, InterruptedException {
         KeySize size = new KeySize(value.family(), layout);
-        long opaqueBytes = value.measure((hash, name, its) -> {
+        long opaqueBytes = value.measure((hash, name, elementValue) -> {
             switch (size.family) {
                 case STRING -> size.set(name);
-                case LIST, STREAM -> size.add(name, its);
-                default -> size.track(hash, size.add(name, its), maxTracked);
+                case LIST, STREAM -> size.add(name, elementValue);
+                default -> size.track(hash, size.add(name, elementValue), maxTracked);
             }
         });
-        size.addUncertain(OPAQUE_EXPANSION * opaqueBytes);
+        size.addUncertainBytes(OPAQUE_EXPANSION * opaqueBytes);
         if (size.family == Family.STREAM) { // its entries may differ in any way from their average
             size.minElementBytes = 0;
-            size.maxElementBytes = size.bytes;
+            size.maxElementBytes = size.elementBytes;
         } else if (value.isPacked()) {
             size.maxLength = 0;
         }
@@ -80,42 +84,43 @@ final class KeySize {
 
     long minBytes() {
         if (family == Family.STRING) {
-            return layout.string(string);
+            return layout.stringBytes(string);
         }
         return family == Family.LIST && layout.compressesLists() ? 0 : collectionBytes(isHashTable(false));
     }
 
     long estimatedBytes() {
         boolean isHashTable = isHashTable(true);
-        long known = family == Family.STRING ? minBytes() : collectionBytes(isHashTable);
+        long knownBytes = family == Family.STRING ? minBytes() : collectionBytes(isHashTable);
         long slack = family == Family.STREAM
-                ? SLACK_PER_STREAM
-                : family == Family.SORTED_SET && isHashTable ? SLACK_PER_SKIP_LIST : 0;
-        long perElement = isHashTable ? SLACK_PER_TABLE_ELEMENT : family == Family.SORTED_SET ? Long.BYTES : 2;
-        return known
-                + known / (family == Family.STRING ? 16 : 5)
+                ? STREAM_SLACK_BYTES
+                : family == Family.SORTED_SET && isHashTable ? SKIP_LIST_SLACK_BYTES : 0;
+        long perElement = isHashTable ? TABLE_ELEMENT_SLACK_BYTES : family == Family.SORTED_SET ? Long.BYTES : 2;
+        return knownBytes
+                + knownBytes / (family == Family.STRING ? 16 : 5)
                 + uncertainBytes
-                + SLACK_PER_KEY
+                + KEY_SLACK_BYTES
                 + slack
-                + perElement * elements;
+                + perElement * elementCount;
     }
 
     private boolean isHashTable(boolean assumeDefaults) {
-        return layout.isHashTable(family, elements, maxLength, allIntegers, assumeDefaults);
+        return layout.isHashTable(family, elementCount, maxLength, allIntegers, assumeDefaults);
     }
 
     private long collectionBytes(boolean isHashTable) {
-        return elements == 0
+        return elementCount == 0
                 ? 0
-                : layout.collection(
+                : layout.collectionBytes(
                         family,
-                        bytes + (isHashTable ? Math.max(addedTableOverhead, elements * minTableOverhead) : 0),
+                        elementBytes
+                                + (isHashTable ? Math.max(addedTableOverhead, elementCount * minTableOverhead) : 0),
                         isHashTable);
     }
 
     /** False if a command may have taken its last element. */
     boolean surelyExists() {
-        return family == Family.STRING || elements > 0;
+        return family == Family.STRING || elementCount > 0;
     }
 
     boolean isEmpty() {
@@ -123,39 +128,39 @@ final class KeySize {
     }
 
     int trackedMembers() {
-        return members == null ? 0 : members.size();
+        return bytesByMemberHash == null ? 0 : bytesByMemberHash.size();
     }
 
     long length() {
-        return family == Family.STRING ? string.length() : elements;
+        return family == Family.STRING ? string.length() : elementCount;
     }
 
-    void set(Text value) {
+    void set(StringSize value) {
         string = value;
     }
 
     /** A string that grows gets spare capacity. */
     void growTo(long length) {
-        string = new Text(Math.max(length, string.length()), false);
+        string = new StringSize(Math.max(length, string.length()), false);
         uncertainBytes = Math.max(uncertainBytes, Math.min(string.length(), 1 << 20));
     }
 
-    void addUncertain(long more) {
-        uncertainBytes = Math.max(0, uncertainBytes + more);
+    void addUncertainBytes(long deltaBytes) {
+        uncertainBytes = Math.max(0, uncertainBytes + deltaBytes);
     }
 
     /** Adds an element that is surely new, and returns its bytes. */
-    long add(Text name, Text value) {
+    long add(StringSize name, StringSize value) {
         long size = measure(name, value);
-        elements++;
+        elementCount++;
         addedTableOverhead += layout.tableOverhead(family, name, value);
-        bytes += size;
+        elementBytes += size;
         uncertainBytes += family == Family.HASH && layout.sharesFieldNames() ? name.length() + 2 : 0;
         return size;
     }
 
-    private long measure(Text name, Text value) {
-        long size = layout.element(family, name, value);
+    private long measure(StringSize name, StringSize value) {
+        long size = layout.elementBytes(family, name, value);
         minElementBytes = Math.min(minElementBytes, size);
         maxElementBytes = Math.max(maxElementBytes, size);
         minTableOverhead = Math.min(minTableOverhead, layout.tableOverhead(family, name, value));
@@ -169,16 +174,16 @@ final class KeySize {
             hasUntrackedMembers = true;
             return;
         }
-        if (members == null) {
-            members = new IntObjectHashMap<>(2);
+        if (bytesByMemberHash == null) {
+            bytesByMemberHash = new IntObjectHashMap<>(2);
         }
-        members.put(hash, Integer.valueOf((int) Math.min(size, Integer.MAX_VALUE)));
+        bytesByMemberHash.put(hash, Integer.valueOf((int) Math.min(size, Integer.MAX_VALUE)));
     }
 
     /** Adds or replaces a field or a member. */
-    void put(ByteBuffer member, Text value, long maxTracked) {
+    void put(ByteBuffer member, StringSize value, long maxTracked) {
         int hash = ValueSize.hashOf(member);
-        Text name = Text.of(member);
+        StringSize name = StringSize.of(member);
         if (removeTracked(hash) || !hasUntrackedMembers) {
             track(hash, add(name, value), maxTracked);
             return;
@@ -187,16 +192,16 @@ final class KeySize {
         long size = measure(name, value);
         uncertainBytes += size + minTableOverhead;
         if (family == Family.HASH) {
-            lowerBoundTo(bytes - maxElementBytes + size);
+            reduceLowerBound(elementBytes - maxElementBytes + size);
         }
     }
 
     private boolean removeTracked(int hash) {
-        Integer size = members == null ? null : members.remove(hash);
+        Integer size = bytesByMemberHash == null ? null : bytesByMemberHash.remove(hash);
         if (size != null) {
-            elements = Math.max(0, elements - 1);
+            elementCount = Math.max(0, elementCount - 1);
             addedTableOverhead = 0;
-            bytes = Math.max(elements * minElementBytes, bytes - size);
+            elementBytes = Math.max(elementCount * minElementBytes, elementBytes - size);
         }
         return size != null;
     }
@@ -208,41 +213,43 @@ final class KeySize {
     }
 
     long averageElementBytes() {
-        return Math.min(maxElementBytes + minTableOverhead, (bytes + uncertainBytes) / Math.max(1, elements));
+        return Math.min(
+                maxElementBytes + minTableOverhead, (elementBytes + uncertainBytes) / Math.max(1, elementCount));
     }
 
     /** Adds an element that has about so many bytes, but may be empty. */
     void addEstimated(long estimatedBytes) {
-        long minBytes = add(Text.NONE, Text.NONE);
+        long minBytes = add(StringSize.NONE, StringSize.NONE);
         uncertainBytes += Math.max(0, estimatedBytes - minBytes);
         maxElementBytes = Math.max(maxElementBytes, estimatedBytes);
     }
 
     /** Removes so many elements, which may be the largest. */
     void removeAny(long count) {
-        long removed = Math.max(0, Math.min(count, elements));
+        long removed = Math.max(0, Math.min(count, elementCount));
         long average = averageElementBytes();
-        elements -= removed;
-        lowerBoundTo(bytes - (long) ((double) removed * maxElementBytes)); // the cast saturates
+        elementCount -= removed;
+        reduceLowerBound(elementBytes - (long) ((double) removed * maxElementBytes)); // the cast saturates
 
         uncertainBytes = Math.max(0, uncertainBytes - Math.max(Math.min(1, count), removed) * average);
     }
 
-    private void lowerBoundTo(long fewer) {
-        long bound = Math.min(bytes, Math.max(elements * minElementBytes, fewer));
-        uncertainBytes += bytes - bound;
-        bytes = bound;
+    private void reduceLowerBound(long candidateBytes) {
+        long bound = Math.min(elementBytes, Math.max(elementCount * minElementBytes, candidateBytes));
+        uncertainBytes += elementBytes - bound;
+        elementBytes = bound;
         addedTableOverhead = 0;
     }
 
     /** Any number of its elements may be gone. */
-    void removeUnknown() {
-        uncertainBytes +=
-                bytes + bytes / 5 + elements * (minTableOverhead == 0 ? 2 : minTableOverhead + SLACK_PER_TABLE_ELEMENT);
-        elements = 0;
-        bytes = 0;
+    void removeUnknownCount() {
+        uncertainBytes += elementBytes
+                + elementBytes / 5
+                + elementCount * (minTableOverhead == 0 ? 2 : minTableOverhead + TABLE_ELEMENT_SLACK_BYTES);
+        elementCount = 0;
+        elementBytes = 0;
         addedTableOverhead = 0;
-        members = null;
+        bytesByMemberHash = null;
         hasUntrackedMembers = false;
     }
 }

@@ -9,26 +9,32 @@ import java.util.Map;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** The sizes of the keys that a load has written to one server so far, and the peak of their sum. Confined to one thread. */
+/**
+ * Tracks the sizes of the keys that a simulated load of files has written to one server, and the peak of their sum, to predict whether the
+ * load fits. Each size has a lower bound and a generous estimate. Confined to one thread.
+ */
 final class KeySizeTable {
     /* When the table is full, it keeps the large keys and a sample of the others, chosen by hash. A sampled key stands for `weight` keys,
      * but only with its bytes up to the threshold, so that a single large key is not multiplied. The bounds allow for the sample's error. */
 
-    private static final int HEAP_PER_KEY = 400;
-    private static final int HEAP_PER_MEMBER = 48;
+    private static final int HEAP_BYTES_PER_KEY = 400;
+    private static final int HEAP_BYTES_PER_MEMBER = 48;
     private static final int MAX_KEYS = 1 << 18;
     private static final int STANDARD_ERRORS = 3;
 
-    /** @param isTemporary whether the load removes it at its end */
+    /**
+     * @param isTemporary whether the load removes the key before it ends
+     * @param prefixBytes the extra size of a staging name, under which a key is built before it gets its real name
+     */
     private record Entry(
             KeySize size, int database, boolean isTemporary, long minBytes, long estimatedBytes, int prefixBytes) {}
 
-    private final class Sum {
+    private final class SampledSum {
         long total;
         double variance;
 
         void add(long hash, long bytes, int sign) {
-            long capped = Math.min(bytes, threshold);
+            long capped = Math.min(bytes, largeKeyThresholdBytes);
             total += sign * (bytes - capped);
             if (isSampled(hash)) {
                 total += sign * capped * weight;
@@ -36,45 +42,45 @@ final class KeySizeTable {
             }
         }
 
-        long error() {
+        long errorMargin() {
             return (long) (STANDARD_ERRORS * Math.sqrt(Math.max(0, variance)));
         }
     }
 
     final MemoryLayout layout;
     private final SipHash hasher = new SipHash(0, 0);
-    private final Predicate<DatabaseKey> remains;
+    private final Predicate<DatabaseKey> survivesLoad;
     private final long maxKeys;
     private final long maxMembers;
-    private final Map<Long, Entry> entries = new HashMap<>();
-    private long members;
+    private final Map<Long, Entry> entriesByHash = new HashMap<>();
+    private long trackedMembers;
     private long weight = 1;
-    private long threshold;
-    private Sum minBytes = new Sum();
-    private Sum estimatedBytes = new Sum();
+    private long largeKeyThresholdBytes;
+    private SampledSum minBytes = new SampledSum();
+    private SampledSum estimatedBytes = new SampledSum();
     private long minPeakBytes;
     private long estimatedPeakBytes;
     private long largestDerivedBytes;
 
-    /** Of the keys that {@link #forgetAll} has dropped. */
+    /** The estimated size of the keys that {@link #forgetAll} has dropped. */
     private long forgottenBytes;
 
-    /** @param remains whether a key, by its real name, is still there when the load has ended */
-    KeySizeTable(MemoryLayout layout, long maxHeapBytes, Predicate<DatabaseKey> remains) {
+    /** @param survivesLoad whether a key, by its real name, still exists when the load has ended */
+    KeySizeTable(MemoryLayout layout, long maxHeapBytes, Predicate<DatabaseKey> survivesLoad) {
         this.layout = layout;
-        this.remains = remains;
-        this.maxKeys = Math.max(64, Math.min(MAX_KEYS, maxHeapBytes / 2 / HEAP_PER_KEY));
-        this.maxMembers = maxHeapBytes / 2 / HEAP_PER_MEMBER;
+        this.survivesLoad = survivesLoad;
+        this.maxKeys = Math.max(64, Math.min(MAX_KEYS, maxHeapBytes / 2 / HEAP_BYTES_PER_KEY));
+        this.maxMembers = maxHeapBytes / 2 / HEAP_BYTES_PER_MEMBER;
     }
 
-    /** How many members a key outside the table may track. */
+    /** How many more collection members may be tracked individually, for a key that is not in the table. */
     long freeMembers() {
-        return maxMembers - members;
+        return maxMembers - trackedMembers;
     }
 
-    /** The same for a key of a snapshot. These leave half to the keys that commands create. */
+    /** Like {@link #freeMembers}, for a key of a snapshot. Such keys leave half of the budget to the keys that commands create. */
     long freeMembersForSnapshot() {
-        return maxMembers / 2 - members;
+        return maxMembers / 2 - trackedMembers;
     }
 
     /** A server compares its memory with its limit before a write, so call this before each. */
@@ -82,72 +88,74 @@ final class KeySizeTable {
         recordPeak(0, 0);
     }
 
-    /** With the buffers of a large request, which count too. */
+    /** Records the peak including the buffers of a large request, which count towards the limit too. */
     void recordPeak(long minBufferBytes, long estimatedBufferBytes) {
-        minPeakBytes = Math.max(minPeakBytes, minBytes.total - minBytes.error() + minBufferBytes);
+        minPeakBytes = Math.max(minPeakBytes, minBytes.total - minBytes.errorMargin() + minBufferBytes);
         estimatedPeakBytes = Math.max(
                 estimatedPeakBytes,
-                estimatedBytes.total + estimatedBytes.error() + forgottenBytes + estimatedBufferBytes);
+                estimatedBytes.total + estimatedBytes.errorMargin() + forgottenBytes + estimatedBufferBytes);
     }
 
+    /** Records the size of a value that a command computes from other keys. */
     void recordDerived(long bytes) {
-        largestDerivedBytes = Math.max(largestDerivedBytes, bytes + threshold); // the sample may lack a smaller input
+        largestDerivedBytes =
+                Math.max(largestDerivedBytes, bytes + largeKeyThresholdBytes); // the sample may lack a smaller input
     }
 
     long estimatedBytesOf(int database, byte[] name) {
-        Entry entry = entries.get(hashOf(database, name));
+        Entry entry = entriesByHash.get(hashOf(database, name));
         return entry == null ? 0 : entry.estimatedBytes;
     }
 
     @Nullable
     KeySize remove(int database, byte[] name) {
         long hash = hashOf(database, name);
-        Entry entry = entries.remove(hash);
+        Entry entry = entriesByHash.remove(hash);
         if (entry == null) {
             return null;
         }
-        count(hash, entry, -1);
+        updateTotals(hash, entry, -1);
         return entry.size;
     }
 
     /** The size must not change until it is removed again. */
     void put(int database, byte[] name, KeySize size) {
-        byte[] realName = Staging.realName(name);
-        long keyBytes = layout.key(realName.length, size.expires);
+        byte[] realName = Staging.finalNameOf(name);
+        long keyBytes = layout.keyBytes(realName.length, size.expires);
         long valueBytes = size.estimatedBytes();
 
         Entry entry = new Entry(
                 size,
                 database,
-                !remains.test(DatabaseKey.of(database, realName)),
+                !survivesLoad.test(DatabaseKey.of(database, realName)),
                 size.surelyExists() ? keyBytes + size.minBytes() : 0,
                 keyBytes + keyBytes / 4 + valueBytes,
-                (int) (layout.key(name.length, size.expires) - keyBytes));
+                (int) (layout.keyBytes(name.length, size.expires) - keyBytes));
         long hash = hashOf(database, name);
-        Entry replaced = entries.put(hash, entry);
+        Entry replaced = entriesByHash.put(hash, entry);
         if (replaced != null) {
-            count(hash, replaced, -1);
+            updateTotals(hash, replaced, -1);
         }
-        count(hash, entry, 1);
-        if (entries.size() > maxKeys) {
+        updateTotals(hash, entry, 1);
+        if (entriesByHash.size() > maxKeys) {
             compact();
         }
     }
 
-    private void count(long hash, Entry entry, int sign) {
+    private void updateTotals(long hash, Entry entry, int sign) {
         minBytes.add(hash, entry.isTemporary ? 0 : entry.minBytes, sign);
         estimatedBytes.add(hash, entry.estimatedBytes + entry.prefixBytes, sign);
-        members += (long) sign * entry.size.trackedMembers();
+        trackedMembers += (long) sign * entry.size.trackedMembers();
     }
 
     private void compact() {
-        long[] sizes = entries.values().stream()
+        long[] sizes = entriesByHash.values().stream()
                 .mapToLong(Entry::estimatedBytes)
                 .sorted()
                 .toArray();
-        threshold = Math.max(threshold, 2 * sizes[sizes.length / 8 * 7]);
+        largeKeyThresholdBytes = Math.max(largeKeyThresholdBytes, 2 * sizes[sizes.length / 8 * 7]);
         dropUnsampled();
-        while (entries.size() > maxKeys / 2) {
+        while (entriesByHash.size() > maxKeys / 2) {
             weight *= 2;
             dropUnsampled();
         }
@@ -155,7 +163,10 @@ final class KeySizeTable {
     }
 
     private void dropUnsampled() {
-        entries.entrySet().removeIf(each -> !isSampled(each.getKey()) && each.getValue().estimatedBytes <= threshold);
+        entriesByHash
+                .entrySet()
+                .removeIf(
+                        each -> !isSampled(each.getKey()) && each.getValue().estimatedBytes <= largeKeyThresholdBytes);
     }
 
     private boolean isSampled(long hash) {
@@ -163,39 +174,39 @@ final class KeySizeTable {
     }
 
     private void recount() {
-        if (entries.isEmpty()) {
+        if (entriesByHash.isEmpty()) {
             weight = 1;
-            threshold = 0;
+            largeKeyThresholdBytes = 0;
         }
-        minBytes = new Sum();
-        estimatedBytes = new Sum();
-        members = 0;
-        entries.forEach((hash, entry) -> count(hash, entry, 1));
+        minBytes = new SampledSum();
+        estimatedBytes = new SampledSum();
+        trackedMembers = 0;
+        entriesByHash.forEach((hash, entry) -> updateTotals(hash, entry, 1));
     }
 
     /** @param database -1 for all */
     void flush(int database) {
-        entries.values().removeIf(entry -> database < 0 || entry.database == database);
+        entriesByHash.values().removeIf(entry -> database < 0 || entry.database == database);
         forgottenBytes = database < 0 ? 0 : forgottenBytes;
         recount();
     }
 
-    /** Any key may be gone, or be in another database. */
+    /** Stops tracking all keys but keeps their estimated total, because any key may now be deleted or in another database. */
     void forgetAll() {
-        forgottenBytes += estimatedBytes.total + estimatedBytes.error();
-        entries.clear();
+        forgottenBytes += estimatedBytes.total + estimatedBytes.errorMargin();
+        entriesByHash.clear();
         recount();
     }
 
-    Estimate estimate() {
+    MemoryEstimate estimate() {
         recordPeak();
-        Sum atEnd = new Sum();
-        entries.forEach((hash, entry) -> atEnd.add(hash, entry.isTemporary ? 0 : entry.estimatedBytes, 1));
-        return new Estimate(
+        SampledSum atEnd = new SampledSum();
+        entriesByHash.forEach((hash, entry) -> atEnd.add(hash, entry.isTemporary ? 0 : entry.estimatedBytes, 1));
+        return new MemoryEstimate(
                 minPeakBytes,
-                Math.max(0, minBytes.total - minBytes.error()),
+                Math.max(0, minBytes.total - minBytes.errorMargin()),
                 estimatedPeakBytes,
-                atEnd.total + atEnd.error() + forgottenBytes,
+                atEnd.total + atEnd.errorMargin() + forgottenBytes,
                 largestDerivedBytes);
     }
 

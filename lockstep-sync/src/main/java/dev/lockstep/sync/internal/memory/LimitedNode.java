@@ -2,13 +2,13 @@ package dev.lockstep.sync.internal.memory;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -21,12 +21,12 @@ import java.util.Map;
  */
 record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
 
-    /** The object, the table entry and the name's header of the first trial value. */
-    private static final int TRIAL_BYTES = 24 + 24 + 2;
+    /** The overhead of the first probe value: its object, its table entry and its name's header. */
+    private static final int PROBE_OVERHEAD_BYTES = 24 + 24 + 2;
 
-    /** Unlike {@link ServerConnection#facts}, it throws an error such as BUSY, which must not count as no limit. */
-    static ServerFacts facts(TargetNode primary) throws RetryLaterException, InterruptedException {
-        return ServerFacts.of(primary.node(), primary.connection().ask("INFO"), Map.of());
+    /** Reads INFO. Unlike {@link ServerConnection#facts}, it throws on an error such as BUSY, which must not be mistaken for "no limit". */
+    static ServerFacts readFacts(TargetNode primary) throws RetryLaterException, InterruptedException {
+        return ServerFacts.of(primary.address(), primary.connection().call("INFO"), Map.of());
     }
 
     /** What the server compares with its {@code maxmemory}. */
@@ -35,54 +35,55 @@ record LimitedNode(MemoryLayout layout, boolean evictsExpiring) {
     }
 
     static LimitedNode of(
-            TargetNode primary, ServerFacts info, byte[] trialKey, RdbFormat format, boolean evictsExpiring)
+            TargetNode primary, ServerFacts info, byte[] probeKey, RdbFormat format, boolean evictsExpiring)
             throws RetryLaterException, InterruptedException {
         ServerConnection node = primary.connection();
         Map<String, String> settings = new HashMap<>();
-        for (Reply reply : node.askAll(List.of(
-                CommandWords.of("CONFIG", "GET", "*-max-*"),
-                CommandWords.of("CONFIG", "GET", "list-compress-depth")))) {
+        for (Reply reply : node.callAll(List.of(
+                RespCommand.of("CONFIG", "GET", "*-max-*"), RespCommand.of("CONFIG", "GET", "list-compress-depth")))) {
             for (int i = 1; i < reply.elements().size(); i += 2) {
                 settings.put(
                         String.valueOf(reply.element(i - 1).string()),
                         String.valueOf(reply.element(i).string()));
             }
         }
-        ServerFacts facts = new ServerFacts(info.address(), info.info(), settings, null, null, 0, 0, info.rights());
-        return new LimitedNode(new MemoryLayout(facts, format, allocatorOf(node, facts, trialKey)), evictsExpiring);
+        ServerFacts facts =
+                new ServerFacts(info.address(), info.info(), settings, null, null, 0, 0, info.permissions());
+        return new LimitedNode(new MemoryLayout(facts, format, detectAllocator(node, facts, probeKey)), evictsExpiring);
     }
 
-    /** INFO does not say how the allocator rounds, so this compares the sizes of two trial values. */
-    private static MemoryLayout.Allocator allocatorOf(ServerConnection node, ServerFacts facts, byte[] trialKey)
+    /** INFO does not report how the allocator rounds, so this compares the sizes of two probe values. */
+    private static MemoryLayout.Allocator detectAllocator(ServerConnection node, ServerFacts facts, byte[] probeKey)
             throws RetryLaterException, InterruptedException {
         // The first value needs an allocation of at most 24 bytes, and the second one of 25 to 32.
         // Newer releases embed a short value in its key's allocation, until SETRANGE changes it.
-        boolean hasEntries = MemoryLayout.hasEntries(facts);
-        List<CommandWords> commands = new ArrayList<>();
-        for (int length : hasEntries ? List.of(4, 5) : List.of(18, 26)) {
-            commands.add(CommandWords.of("SET", "", "x".repeat(length), "PX", "10000")
-                    .with(1, trialKey));
-            if (!hasEntries) {
-                commands.add(CommandWords.of("SETRANGE", "", "0", "y").with(1, trialKey));
+        boolean hasDictEntries = MemoryLayout.hasDictEntries(facts);
+        List<RespCommand> commands = new ArrayList<>();
+        for (int length : hasDictEntries ? List.of(4, 5) : List.of(18, 26)) {
+            commands.add(
+                    RespCommand.of("SET", "", "x".repeat(length), "PX", "10000").withArg(1, probeKey));
+            if (!hasDictEntries) {
+                commands.add(RespCommand.of("SETRANGE", "", "0", "y").withArg(1, probeKey));
             }
-            commands.add(TargetMemory.usageOf(trialKey));
+            commands.add(TargetMemory.memoryUsageCommand(probeKey));
         }
         int commandsPerValue = commands.size() / 2;
-        commands.add(CommandWords.of(ascii("DEL"), trialKey));
-        List<Reply> replies = node.askAll(commands);
+        commands.add(RespCommand.of(ascii("DEL"), probeKey));
+        List<Reply> replies = node.callAll(commands);
         long firstBytes = replies.get(commandsPerValue - 1).number(0);
-        long step = replies.stream().anyMatch(reply -> reply instanceof Reply.Failure || reply instanceof Reply.Nil)
-                ? -1
-                : replies.get(2 * commandsPerValue - 1).number(0) - firstBytes;
+        long sizeStepBytes =
+                replies.stream().anyMatch(reply -> reply instanceof Reply.Failure || reply instanceof Reply.Nil)
+                        ? -1
+                        : replies.get(2 * commandsPerValue - 1).number(0) - firstBytes;
         if (facts.text("mem_allocator").startsWith("jemalloc")) {
-            return step == 0 ? MemoryLayout.Allocator.JEMALLOC_16 : MemoryLayout.Allocator.JEMALLOC_8;
+            return sizeStepBytes == 0 ? MemoryLayout.Allocator.JEMALLOC_16 : MemoryLayout.Allocator.JEMALLOC_8;
         }
-        if (!hasEntries) {
+        if (!hasDictEntries) {
             return MemoryLayout.Allocator.UNKNOWN;
         }
-        if (step == 1 && firstBytes - trialKey.length - TRIAL_BYTES >= 2 * Long.BYTES) {
+        if (sizeStepBytes == 1 && firstBytes - probeKey.length - PROBE_OVERHEAD_BYTES >= 2 * Long.BYTES) {
             return MemoryLayout.Allocator.PREFIXED;
         }
-        return step == 16 ? MemoryLayout.Allocator.GLIBC : MemoryLayout.Allocator.UNKNOWN;
+        return sizeStepBytes == 16 ? MemoryLayout.Allocator.GLIBC : MemoryLayout.Allocator.UNKNOWN;
     }
 }

@@ -3,23 +3,25 @@ package dev.lockstep.sync.internal.memory;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RdbType;
 import dev.lockstep.sync.internal.rdb.RdbType.Family;
-import dev.lockstep.sync.internal.rdb.ValueSize.Text;
+import dev.lockstep.sync.internal.rdb.ValueSize.StringSize;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.EnumMap;
 import java.util.Map;
 
-/** The fewest bytes that one server allocates for keys and elements, by its release, allocator and settings. Immutable. */
+/**
+ * Computes lower bounds of the bytes that one server allocates for keys and elements, from its version, allocator and settings. Immutable.
+ */
 final class MemoryLayout {
 
-    private static final int OBJECT = 16;
-    private static final int DICT_ENTRY = 24;
+    private static final int OBJECT_BYTES = 16;
+    private static final int DICT_ENTRY_BYTES = 24;
 
     /** Less than a pointer, because a server that is nearly full puts off growing a table. */
-    private static final int TABLE_SHARE = 6;
+    private static final int TABLE_BYTES_PER_ENTRY = 6;
 
     /** Since Valkey 8.1, a bucket of 64 bytes holds at most seven entries, and a full one gets a child bucket. */
-    private static final int BUCKET_SHARE = 9;
+    private static final int BUCKET_BYTES_PER_ENTRY = 9;
 
     private static final int MAX_EMBEDDED_LENGTH = 44;
 
@@ -33,6 +35,7 @@ final class MemoryLayout {
         UNKNOWN
     }
 
+    /** The maximum number and length of elements for which a collection is stored as a listpack. */
     private record PackingLimit(long entries, long length) {}
 
     private final Allocator allocator;
@@ -41,7 +44,7 @@ final class MemoryLayout {
     private final long maxRoundingBytes;
 
     /** Whether each key has an entry, a name and a value as three allocations, as in Redis before 8.2. */
-    private final boolean hasEntries;
+    private final boolean hasDictEntries;
 
     /** Whether small lists and sets are single listpacks, and large sets need no entries, as since 7.2. */
     private final boolean packsListsAndSets;
@@ -54,9 +57,9 @@ final class MemoryLayout {
     private final int keyEntryBytes;
     private final long maxDoubledRequestBytes;
     private final long maxIntsetEntries;
-    private final Map<Family, PackingLimit> packing = new EnumMap<>(Family.class);
+    private final Map<Family, PackingLimit> packingLimits = new EnumMap<>(Family.class);
 
-    /** @param facts with the settings of encodings. A hidden one counts as the value that takes least memory */
+    /** @param facts must include the encoding settings. One that the server hides counts as the value that takes least memory */
     MemoryLayout(ServerFacts facts, RdbFormat format, Allocator allocator) {
         ServerVersion version = facts.version();
         String policy = facts.text("maxmemory_policy");
@@ -64,26 +67,26 @@ final class MemoryLayout {
         this.maxRoundingBytes = facts.text("mem_allocator").matches("jemalloc-([34]\\..*|5\\.[012]\\..*|5\\.3\\.0)")
                 ? Long.MAX_VALUE
                 : 4096;
-        this.hasEntries = hasEntries(facts);
-        this.packsListsAndSets = !hasEntries || version.atLeast(7, 2);
+        this.hasDictEntries = hasDictEntries(facts);
+        this.packsListsAndSets = !hasDictEntries || version.atLeast(7, 2);
         this.sharesIntegers = !policy.endsWith("lru") && !policy.endsWith("lfu");
-        this.sharesFieldNames = format.knows(RdbType.HASH_TEMPLATE_LISTPACK.since());
+        this.sharesFieldNames = format.supports(RdbType.HASH_TEMPLATE_LISTPACK.since());
         this.compressesLists = facts.setting("list-compress-depth", 1) > 0;
-        this.compressesBitmaps = format.knows(RdbType.BITMAP.since());
+        this.compressesBitmaps = format.supports(RdbType.BITMAP.since());
         boolean hasBuckets = version.isValkey() && version.atLeast(8, 1) && facts.number("arch_bits") == Long.SIZE;
-        this.elementSlotBytes = hasBuckets ? BUCKET_SHARE : TABLE_SHARE;
+        this.elementSlotBytes = hasBuckets ? BUCKET_BYTES_PER_ENTRY : TABLE_BYTES_PER_ENTRY;
         // The clusters of 7.0 and 7.2 link the keys of each slot.
         boolean linksKeys = facts.number("cluster_enabled") == 1 && version.atLeast(7, 0) && !version.atLeast(7, 4);
-        this.keyEntryBytes = DICT_ENTRY + (linksKeys ? 2 * Long.BYTES : 0);
+        this.keyEntryBytes = DICT_ENTRY_BYTES + (linksKeys ? 2 * Long.BYTES : 0);
         this.maxDoubledRequestBytes =
                 version.isValkey() || version.isRedisBefore(8, 0) ? Long.MAX_VALUE : facts.number("maxmemory") / 32;
         this.maxIntsetEntries = facts.setting("set-max-intset-entries", Long.MAX_VALUE);
-        packing.put(Family.HASH, limitOf(facts, "hash-max-ziplist"));
-        packing.put(Family.SORTED_SET, limitOf(facts, "zset-max-ziplist"));
-        packing.put(Family.SET, packsListsAndSets ? limitOf(facts, "set-max-listpack") : new PackingLimit(0, 0));
+        packingLimits.put(Family.HASH, limitOf(facts, "hash-max-ziplist"));
+        packingLimits.put(Family.SORTED_SET, limitOf(facts, "zset-max-ziplist"));
+        packingLimits.put(Family.SET, packsListsAndSets ? limitOf(facts, "set-max-listpack") : new PackingLimit(0, 0));
     }
 
-    static boolean hasEntries(ServerFacts facts) {
+    static boolean hasDictEntries(ServerFacts facts) {
         return facts.version().isRedisBefore(8, 2) && facts.number("arch_bits") == Long.SIZE;
     }
 
@@ -92,7 +95,7 @@ final class MemoryLayout {
                 facts.setting(prefix + "-entries", Long.MAX_VALUE), facts.setting(prefix + "-value", Long.MAX_VALUE));
     }
 
-    long allocation(long bytes) {
+    long allocationBytes(long bytes) {
         return switch (allocator) {
             case JEMALLOC_8, JEMALLOC_16 -> {
                 int quantum = allocator == Allocator.JEMALLOC_16 && bytes > 8 ? 16 : 8;
@@ -108,91 +111,94 @@ final class MemoryLayout {
         return (bytes + step - 1) / step * step;
     }
 
-    private long sds(long length) {
-        return allocation(length + (length < 32 ? 2 : length < 256 ? 4 : 6));
+    private long sdsBytes(long length) {
+        return allocationBytes(length + (length < 32 ? 2 : length < 256 ? 4 : 6));
     }
 
     /** After a large argument, a server allocates a buffer of that size for the next one. Redis 8 has a limit for that. */
-    long spareBuffer(long requestBytes) {
+    long spareBufferBytes(long requestBytes) {
         return requestBytes < maxDoubledRequestBytes ? requestBytes : 0;
     }
 
-    /** Without its value. */
-    long key(int nameLength, boolean expires) {
-        if (!hasEntries) {
-            return TABLE_SHARE + nameLength + 3L + (expires ? Long.BYTES + TABLE_SHARE : 0);
+    /** The size of a key without its value. */
+    long keyBytes(int nameLength, boolean expires) {
+        if (!hasDictEntries) {
+            return TABLE_BYTES_PER_ENTRY + nameLength + 3L + (expires ? Long.BYTES + TABLE_BYTES_PER_ENTRY : 0);
         }
-        return TABLE_SHARE
-                + allocation(keyEntryBytes)
-                + sds(nameLength)
-                + (expires ? allocation(DICT_ENTRY) + TABLE_SHARE : 0);
+        return TABLE_BYTES_PER_ENTRY
+                + allocationBytes(keyEntryBytes)
+                + sdsBytes(nameLength)
+                + (expires ? allocationBytes(DICT_ENTRY_BYTES) + TABLE_BYTES_PER_ENTRY : 0);
     }
 
-    long string(Text value) {
+    long stringBytes(StringSize value) {
         if (value.isInteger()) {
-            return hasEntries && sharesIntegers && value.length() <= 4 ? 0 : allocation(OBJECT);
+            return hasDictEntries && sharesIntegers && value.length() <= 4 ? 0 : allocationBytes(OBJECT_BYTES);
         }
-        if (!hasEntries && value.length() < 128) {
+        if (!hasDictEntries && value.length() < 128) {
             return Long.BYTES + value.length() + 4; // it may share the key's allocation
         }
         return value.length() <= MAX_EMBEDDED_LENGTH
-                ? allocation(OBJECT + value.length() + 4)
-                : allocation(OBJECT) + sds(value.length());
+                ? allocationBytes(OBJECT_BYTES + value.length() + 4)
+                : allocationBytes(OBJECT_BYTES) + sdsBytes(value.length());
     }
 
     /** What an element takes in the most compact encoding that it can have. */
-    long element(Family family, Text name, Text value) {
+    long elementBytes(Family family, StringSize name, StringSize value) {
         return switch (family) {
-            case HASH -> (sharesFieldNames ? 0 : text(family, name)) + text(family, value);
-            case SORTED_SET -> text(family, name) + 2;
+            case HASH -> (sharesFieldNames ? 0 : textBytes(family, name)) + textBytes(family, value);
+            case SORTED_SET -> textBytes(family, name) + 2;
             case STREAM -> name.length();
-            default -> text(family, name);
+            default -> textBytes(family, name);
         };
     }
 
-    private long text(Family family, Text text) {
-        PackingLimit limit = packing.get(family);
+    private long textBytes(Family family, StringSize text) {
+        PackingLimit limit = packingLimits.get(family);
         if (limit != null && text.length() > Math.max(128, limit.length)) {
-            return sds(text.length());
+            return sdsBytes(text.length());
         }
-        return inListpack(text);
+        return listpackEntryBytes(text);
     }
 
-    static long inListpack(Text text) {
+    static long listpackEntryBytes(StringSize text) {
         return text.isInteger() ? Math.max(2, text.length() * 2 / 5) : text.length() + 2;
     }
 
-    /** What an element takes beyond {@link #element} in a hash table. */
-    long tableOverhead(Family family, Text name, Text value) {
-        if (!packing.containsKey(family)) {
+    /** What an element takes beyond {@link #elementBytes} in a hash table. */
+    long tableOverhead(Family family, StringSize name, StringSize value) {
+        if (!packingLimits.containsKey(family)) {
             return 0;
         }
-        long entry = hasEntries ? allocation(DICT_ENTRY) : 0;
+        long entry = hasDictEntries ? allocationBytes(DICT_ENTRY_BYTES) : 0;
         // Newer releases put a field and its value, or a member and its skip list node, into one allocation.
         return elementSlotBytes
-                - element(family, name, value)
+                - elementBytes(family, name, value)
                 + switch (family) {
                     case HASH ->
-                        hasEntries
-                                ? entry + sds(name.length()) + sds(value.length())
+                        hasDictEntries
+                                ? entry + sdsBytes(name.length()) + sdsBytes(value.length())
                                 : Math.max(
-                                        element(family, name, value),
-                                        sharesFieldNames ? 0 : merged(name, value.length() + 4));
-                    case SORTED_SET -> hasEntries ? entry + sds(name.length()) + allocation(40) : merged(name, 32);
-                    case SET -> (packsListsAndSets ? 0 : entry) + sds(name.length());
+                                        elementBytes(family, name, value),
+                                        sharesFieldNames ? 0 : mergedAllocationBytes(name, value.length() + 4));
+                    case SORTED_SET ->
+                        hasDictEntries
+                                ? entry + sdsBytes(name.length()) + allocationBytes(40)
+                                : mergedAllocationBytes(name, 32);
+                    case SET -> (packsListsAndSets ? 0 : entry) + sdsBytes(name.length());
                     default -> throw new IllegalArgumentException(family + " has no table");
                 };
     }
 
     /** A large element has separate allocations, which may be rounded up by less. */
-    private long merged(Text name, long moreBytes) {
+    private long mergedAllocationBytes(StringSize name, long moreBytes) {
         long bytes = name.length() + 2 + moreBytes;
-        return bytes <= 64 ? allocation(bytes) : Math.max(bytes, sds(name.length()));
+        return bytes <= 64 ? allocationBytes(bytes) : Math.max(bytes, sdsBytes(name.length()));
     }
 
     /** @param assumeDefaults whether a hidden setting counts as its default, instead of as unlimited */
     boolean isHashTable(Family family, long elements, long maxLength, boolean allIntegers, boolean assumeDefaults) {
-        PackingLimit limit = packing.get(family);
+        PackingLimit limit = packingLimits.get(family);
         if (limit == null) {
             return false;
         }
@@ -203,13 +209,13 @@ final class MemoryLayout {
         return !isIntset && (elements > limit.entries || maxLength > limit.length);
     }
 
-    /** A collection whose elements take so many bytes. */
-    long collection(Family family, long bytes, boolean isHashTable) {
-        return allocation(OBJECT)
+    /** The size of a collection whose elements take {@code bytes} in total. */
+    long collectionBytes(Family family, long bytes, boolean isHashTable) {
+        return allocationBytes(OBJECT_BYTES)
                 + switch (family) {
                     case LIST -> bytes + (packsListsAndSets ? 7 : 80);
                     case STREAM -> bytes + 100;
-                    default -> isHashTable ? bytes + 48 : allocation(bytes + 7);
+                    default -> isHashTable ? bytes + 48 : allocationBytes(bytes + 7);
                 };
     }
 

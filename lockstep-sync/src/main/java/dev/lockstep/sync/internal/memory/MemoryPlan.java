@@ -4,20 +4,21 @@ import dev.lockstep.topology.NodeAddress;
 import java.util.Map;
 
 /**
- * How a load proceeds within the memory of its target.
+ * The plan for loading files within the {@code maxmemory} of the target.
  *
- * @param rounds into how many parts {@code --existing keep} divides its keys, so that only one has private names at a time
- * @param allowsParallelLoads whether there is ample room even if the files of all servers are at their peaks at once
- * @param isCertain false if the data may not fit
- * @param dividesValues whether a large collection may be built by commands
- * @param watched the primaries that a {@link MemoryGuard} watches
+ * @param rounds into how many batches {@code --existing keep} divides its keys, so that only one batch is staged under temporary names at a
+ *     time
+ * @param allowsParallelLoads whether there is ample memory even if the files of all servers reach their peak sizes at once
+ * @param isCertainToFit false if the data may not fit
+ * @param splitsValues whether a large collection may be built by several commands instead of one RESTORE
+ * @param guardedNodes the primaries whose memory a {@link MemoryGuard} monitors during the load
  */
 public record MemoryPlan(
         int rounds,
         boolean allowsParallelLoads,
-        boolean isCertain,
-        boolean dividesValues,
-        Map<NodeAddress, MemoryGuard.Watched> watched) {
+        boolean isCertainToFit,
+        boolean splitsValues,
+        Map<NodeAddress, MemoryGuard.NodeProfile> guardedNodes) {
 
     public static final MemoryPlan UNLIMITED = new MemoryPlan(1, true, true, false, Map.of());
 }

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.memory;
 
-/** A load has stopped to leave the rest of a server's memory to its applications. */
+/** Thrown when a load of files stops in order to leave the rest of a target server's memory to its applications. */
 public final class TargetFullException extends RuntimeException {
 
     TargetFullException(String message) {

@@ -3,17 +3,17 @@ package dev.lockstep.sync.internal.memory;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.Existing;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.KeyWalk;
-import dev.lockstep.sync.internal.sink.TargetNode;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
 import java.util.Locale;
@@ -21,7 +21,10 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Stream;
 
-/** Compares what a load takes with the {@code maxmemory} of each primary of the target. Any thread may add estimates. */
+/**
+ * Checks the estimated size of a load of files against the {@code maxmemory} of each target primary, and makes a {@link MemoryPlan}. With
+ * {@code --existing keep}, keys are staged under temporary names, in several rounds if memory is short. Any thread may add estimates.
+ */
 public final class TargetMemory {
 
     private static final int MAX_ROUNDS = 16;
@@ -49,8 +52,8 @@ public final class TargetMemory {
     /** MEMORY USAGE leaves out the expiry time, and the slots in the tables. */
     private static final int UNREPORTED_BYTES_PER_KEY = 56;
 
-    /** Of files that have no key in common with any others. */
-    record Group(Map<NodeAddress, Estimate> estimates, long sourceUsedBytes) {}
+    /** The estimates for a group of files that share no key with any other files. */
+    record FileGroup(Map<NodeAddress, MemoryEstimate> estimates, long sourceUsedBytes) {}
 
     /** The bytes that a primary has free once the load has removed what it replaces. */
     private record FreeMemory(long maxBytes, long estimatedBytes) {
@@ -63,14 +66,14 @@ public final class TargetMemory {
     private final CopyContext context;
     private final boolean allowsEviction;
     private final boolean ignoresMemory;
-    private final boolean keeps;
+    private final boolean keepsExistingKeys;
 
     /** Whether applications may use other keys of the target during the load. */
     private final boolean sharesTarget;
 
-    private final Map<NodeAddress, LimitedNode> limited = new HashMap<>();
-    private final Map<Integer, Group> groups = new ConcurrentSkipListMap<>();
-    private boolean isCertain = true;
+    private final Map<NodeAddress, LimitedNode> limitedNodes = new HashMap<>();
+    private final Map<Integer, FileGroup> groups = new ConcurrentSkipListMap<>();
+    private boolean isCertainToFit = true;
 
     public TargetMemory(TargetNodes primaries, CopyContext context, boolean allowsEviction, boolean ignoresMemory)
             throws RetryLaterException, InterruptedException {
@@ -78,31 +81,33 @@ public final class TargetMemory {
         this.context = context;
         this.allowsEviction = allowsEviction;
         this.ignoresMemory = ignoresMemory;
-        this.keeps = context.options().existing == Existing.KEEP;
-        this.sharesTarget = keeps || (!context.selection().isAll() && context.options().existing != Existing.WIPE);
+        this.keepsExistingKeys = context.options().existing == Existing.KEEP;
+        this.sharesTarget =
+                keepsExistingKeys || (!context.selection().isAll() && context.options().existing != Existing.WIPE);
         for (TargetNode primary : primaries.all()) {
-            ServerFacts facts = LimitedNode.facts(primary);
+            ServerFacts facts = LimitedNode.readFacts(primary);
             boolean evicts = allowsEviction && facts.mayEvict();
             if (facts.text("maxmemory").isEmpty()) {
-                warn("It could not be checked whether the data fit: " + primary.node()
+                warn("It could not be checked whether the data fit: " + primary.address()
                         + " does not tell its maxmemory");
             } else if (facts.number("maxmemory") > 0
                     && !(evicts && facts.text("maxmemory_policy").startsWith("allkeys"))) {
-                byte[] trialKey = ascii(context.own().trial(primaries.slotOf(primary)));
-                limited.put(primary.node(), LimitedNode.of(primary, facts, trialKey, context.targetFormat(), evicts));
+                byte[] probeKey = ascii(context.metadataKeys().probeKey(primaries.anySlotOf(primary)));
+                limitedNodes.put(
+                        primary.address(), LimitedNode.of(primary, facts, probeKey, context.targetFormat(), evicts));
             }
         }
     }
 
-    Map<NodeAddress, LimitedNode> limited() {
-        return limited;
+    Map<NodeAddress, LimitedNode> limitedNodes() {
+        return limitedNodes;
     }
 
     public boolean isLimited() {
-        return !limited.isEmpty();
+        return !limitedNodes.isEmpty();
     }
 
-    void add(int number, Group group) {
+    void addGroup(int number, FileGroup group) {
         groups.put(number, group);
     }
 
@@ -110,83 +115,92 @@ public final class TargetMemory {
      * @param knowsRemainingKeys false if keys that were counted as temporary may stay
      * @throws OperatorNeededException if the data surely do not fit
      */
-    public MemoryPlan plan(boolean dividesValues, boolean knowsRemainingKeys)
+    public MemoryPlan plan(boolean splitsValues, boolean knowsRemainingKeys)
             throws RetryLaterException, InterruptedException {
-        Map<TargetNode, Long> freed = freed();
-        Map<NodeAddress, MemoryGuard.Watched> watched = new HashMap<>();
+        Map<TargetNode, Long> freed = estimateFreedBytes();
+        Map<NodeAddress, MemoryGuard.NodeProfile> guardedNodes = new HashMap<>();
         boolean parallel = true;
         int rounds = 1;
         for (TargetNode primary : primaries.all()) {
-            LimitedNode node = limited.get(primary.node());
+            LimitedNode node = limitedNodes.get(primary.address());
             if (node == null) {
                 continue;
             }
-            ServerFacts facts = LimitedNode.facts(primary);
-            Estimate need = estimatesOf(primary).reduce(Estimate.NONE, Estimate::then);
-            long sumOfPeaks =
-                    estimatesOf(primary).mapToLong(Estimate::estimatedBytes).sum();
+            ServerFacts facts = LimitedNode.readFacts(primary);
+            MemoryEstimate estimate = estimatesOf(primary).reduce(MemoryEstimate.NONE, MemoryEstimate::followedBy);
+            long sumOfPeaks = estimatesOf(primary)
+                    .mapToLong(MemoryEstimate::estimatedPeakBytes)
+                    .sum();
             FreeMemory free = freeMemoryOf(node, facts, freed.getOrDefault(primary, 0L));
             if (sharesTarget && !node.evictsExpiring() && !ignoresMemory) {
-                long reserve = MemoryGuard.reserveOf(facts.number("maxmemory"), free.estimatedBytes);
-                watched.put(
-                        primary.node(), new MemoryGuard.Watched(node.layout(), reserve, need.largestDerivedBytes()));
+                long reserve = MemoryGuard.reserveBytesFor(facts.number("maxmemory"), free.estimatedBytes);
+                guardedNodes.put(
+                        primary.address(),
+                        new MemoryGuard.NodeProfile(node.layout(), reserve, estimate.largestDerivedBytes()));
                 free = free.minus(reserve);
             }
-            checkFit(node, facts, need, sumOfPeaks, free);
+            checkFit(node, facts, estimate, sumOfPeaks, free);
             parallel &= (sharesTarget ? PARALLEL_SAFETY_FACTOR : 1) * sumOfPeaks <= free.estimatedBytes;
-            if (keeps) {
-                rounds = Math.max(rounds, roundsFor(need, sumOfPeaks, free));
+            if (keepsExistingKeys) {
+                rounds = Math.max(rounds, roundsFor(estimate, sumOfPeaks, free));
             }
         }
         return new MemoryPlan(
-                rounds > 1 && !knowsRemainingKeys ? MAX_ROUNDS : rounds, parallel, isCertain, dividesValues, watched);
+                rounds > 1 && !knowsRemainingKeys ? MAX_ROUNDS : rounds,
+                parallel,
+                isCertainToFit,
+                splitsValues,
+                guardedNodes);
     }
 
-    private Stream<Estimate> estimatesOf(TargetNode primary) {
-        return groups.values().stream().map(group -> group.estimates.getOrDefault(primary.node(), Estimate.NONE));
+    private Stream<MemoryEstimate> estimatesOf(TargetNode primary) {
+        return groups.values().stream()
+                .map(group -> group.estimates.getOrDefault(primary.address(), MemoryEstimate.NONE));
     }
 
-    private static int roundsFor(Estimate need, long sumOfPeaks, FreeMemory free) {
-        long temporaryBytes = Math.max(0, sumOfPeaks - need.estimatedFinalBytes());
+    private static int roundsFor(MemoryEstimate estimate, long sumOfPeaks, FreeMemory free) {
+        long temporaryBytes = Math.max(0, sumOfPeaks - estimate.estimatedFinalBytes());
         long spareBytes = Math.max(
-                free.estimatedBytes - need.estimatedFinalBytes(), free.estimatedBytes * MIN_ROUND_PERCENT / 100);
+                free.estimatedBytes - estimate.estimatedFinalBytes(), free.estimatedBytes * MIN_ROUND_PERCENT / 100);
         long bytesPerRound = spareBytes - Math.min(LOAD_OVERHEAD_BYTES, spareBytes / 2);
         return (int) Math.min(MAX_ROUNDS, 1 + temporaryBytes / Math.max(1, bytesPerRound));
     }
 
-    private void checkFit(LimitedNode node, ServerFacts facts, Estimate need, long sumOfPeaks, FreeMemory free) {
-        if (need.minBytes() > free.maxBytes && need.estimatedFinalBytes() <= free.estimatedBytes) {
+    private void checkFit(
+            LimitedNode node, ServerFacts facts, MemoryEstimate estimate, long sumOfPeaks, FreeMemory free) {
+        if (estimate.minPeakBytes() > free.maxBytes && estimate.estimatedFinalBytes() <= free.estimatedBytes) {
             warn(
                     "The data would fit as they are at the end, but were larger on the way. Load them into a larger spare server, and then load its snapshot");
         }
-        if (keeps) {
-            warnOrRefuse(facts, need.minFinalBytes(), sumOfPeaks, free); // linked keys may all fall into one round
+        if (keepsExistingKeys) {
+            // keys that are derived from each other may all fall into one round
+            warnOrRefuse(facts, estimate.minFinalBytes(), sumOfPeaks, free);
         } else {
             long sourceBytes = node.evictsExpiring() ? 0 : sourceUsedPerPrimary();
-            warnOrRefuse(facts, need.minBytes(), Math.max(need.estimatedBytes(), sourceBytes), free);
+            warnOrRefuse(facts, estimate.minPeakBytes(), Math.max(estimate.estimatedPeakBytes(), sourceBytes), free);
         }
     }
 
-    /** It includes what no estimate knows, such as the data of modules. */
+    /** The source's memory usage per target primary. It includes what no estimate covers, such as the data of modules. */
     private long sourceUsedPerPrimary() {
         return context.selection().isAll()
-                ? groups.values().stream().mapToLong(Group::sourceUsedBytes).sum()
+                ? groups.values().stream().mapToLong(FileGroup::sourceUsedBytes).sum()
                         / primaries.all().size()
                 : 0;
     }
 
     private FreeMemory freeMemoryOf(LimitedNode node, ServerFacts facts, long freedBytes) {
         long max = facts.number("maxmemory");
-        long clients = facts.number("mem_clients_normal");
-        long used = LimitedNode.usedBytes(facts) - clients;
+        long clientBufferBytes = facts.number("mem_clients_normal");
+        long used = LimitedNode.usedBytes(facts) - clientBufferBytes;
         // A flush that the operator has just made may still be freeing its memory.
         boolean isFreeing = !sharesTarget && facts.number("lazyfree_pending_objects") > 0;
         long freed = node.evictsExpiring() || isFreeing ? used : Math.min(used, freedBytes);
         long backlog = Math.min(facts.number("mem_replication_backlog"), facts.number("repl_backlog_size"));
-        long empty = facts.number("used_memory_startup") + backlog;
-        long minUsed = Math.max(empty, used - (long) (freed * MAX_FREED_RATIO) - UNREPORTED_CLIENT_BYTES);
+        long emptyServerBytes = facts.number("used_memory_startup") + backlog;
+        long minUsed = Math.max(emptyServerBytes, used - (long) (freed * MAX_FREED_RATIO) - UNREPORTED_CLIENT_BYTES);
         long remaining = freed == used ? 0 : used - (long) (freed * MIN_FREED_RATIO);
-        long estimatedUsed = Math.max(Math.min(used, empty + RETAINED_BYTES), remaining) + clients;
+        long estimatedUsed = Math.max(Math.min(used, emptyServerBytes + RETAINED_BYTES), remaining) + clientBufferBytes;
         return new FreeMemory(max - minUsed, max - estimatedUsed);
     }
 
@@ -197,9 +211,12 @@ public final class TargetMemory {
         // A server without used_memory_startup is another product, and may keep its data in any way.
         boolean cannotFit = minBytes > free.maxBytes && facts.number("used_memory_startup") > 0;
         String text = "The load "
-                + (cannotFit ? "needs at least " + size(minBytes) : "may need " + size(estimatedBytes))
-                + " of memory, and " + facts.address() + " has room for " + size(free.estimatedBytes) + " (maxmemory "
-                + size(facts.number("maxmemory")) + "). " + advice(facts.mayEvict() && !allowsEviction);
+                + (cannotFit
+                        ? "needs at least " + formatMegabytes(minBytes)
+                        : "may need " + formatMegabytes(estimatedBytes))
+                + " of memory, and " + facts.address() + " has room for " + formatMegabytes(free.estimatedBytes)
+                + " (maxmemory "
+                + formatMegabytes(facts.number("maxmemory")) + "). " + advice(facts.mayEvict() && !allowsEviction);
         if (cannotFit && !ignoresMemory) {
             throw new OperatorNeededException(text + ". --ignore-target-memory tries it all the same");
         }
@@ -212,24 +229,25 @@ public final class TargetMemory {
     }
 
     private void warn(String text) {
-        isCertain = false;
-        context.leftOut().accept(text);
+        isCertainToFit = false;
+        context.warnings().accept(text);
     }
 
     /** About how many bytes each primary frees before the load; Long.MAX_VALUE for all. */
-    private Map<TargetNode, Long> freed() throws RetryLaterException, InterruptedException {
+    private Map<TargetNode, Long> estimateFreedBytes() throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = new HashMap<>();
         boolean replaces = context.options().existing == Existing.REPLACE;
         if (context.options().existing == Existing.WIPE
                 || (replaces && context.selection().isAll())) {
-            long bytes = limited.isEmpty() || primaries.keyCount() <= OwnKeys.LEASE_KEY_COUNT ? 0 : Long.MAX_VALUE;
+            long bytes =
+                    limitedNodes.isEmpty() || primaries.keyCount() <= MetadataKeys.LEASE_KEY_COUNT ? 0 : Long.MAX_VALUE;
             primaries.all().forEach(primary -> freed.put(primary, bytes));
-        } else if (replaces && !limited.isEmpty()) {
-            KeyWalk.of(primaries, SlotSets.all(), context.selection(), (primary, database, keys) -> {
-                        if (limited.containsKey(primary.node()) && !keys.isEmpty()) {
+        } else if (replaces && !limitedNodes.isEmpty()) {
+            TargetKeyScan.of(primaries, SlotSets.all(), context.selection(), (primary, database, keys) -> {
+                        if (limitedNodes.containsKey(primary.address()) && !keys.isEmpty()) {
                             for (Reply size : primary.connection()
-                                    .askAll(keys.stream()
-                                            .map(TargetMemory::usageOf)
+                                    .callAll(keys.stream()
+                                            .map(TargetMemory::memoryUsageCommand)
                                             .toList())) {
                                 long bytes = size instanceof Reply.Failure
                                         ? Long.MAX_VALUE
@@ -243,11 +261,11 @@ public final class TargetMemory {
         return freed;
     }
 
-    static CommandWords usageOf(byte[] key) {
-        return CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key, ascii("SAMPLES"), ascii("200"));
+    static RespCommand memoryUsageCommand(byte[] key) {
+        return RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key, ascii("SAMPLES"), ascii("200"));
     }
 
-    static String size(long bytes) {
+    static String formatMegabytes(long bytes) {
         return String.format(Locale.ROOT, "%,.1f MB", Math.max(0, bytes) / (double) (1 << 20));
     }
 }

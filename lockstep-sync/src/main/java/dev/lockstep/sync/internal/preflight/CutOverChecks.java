@@ -4,16 +4,16 @@ import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.sink.CopyOptions;
-import dev.lockstep.sync.internal.server.CommandTrial;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.CommandProbe;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.source.ChangeDetection;
-import dev.lockstep.sync.internal.source.WriteCounts;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.source.WriteDetector;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
@@ -21,13 +21,16 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the standing causes for which a cut-over would fail. It pauses no client, and changes nothing. Thread-safe. */
+/**
+ * Finds permanent causes for which a cut-over would fail. A cut-over ends a copy: it pauses the source's writes (or the user stops them),
+ * and compares both sides. The checks pause no client, and change nothing. Thread-safe.
+ */
 public final class CutOverChecks {
 
-    /** A server that says this has checked the user's rights and the word WRITE, and has not touched any pause. */
+    /** A server that replies with this has accepted the user's permissions and the WRITE option, and has not changed any pause. */
     private static final Pattern BAD_TIMEOUT = Pattern.compile("(?i)timeout is not an integer");
 
-    private static final String WITHOUT_PAUSE =
+    private static final String NO_PAUSE_ADVICE =
             "leave out --cut-over, and end the running copy with lockstep cut-over --to TARGET, which tells you when to stop"
                     + " the writers. Or stop them first, and add --writes-stopped";
 
@@ -50,7 +53,7 @@ public final class CutOverChecks {
         try {
             return pauseRefusal() == null;
         } catch (RetryLaterException e) {
-            throw notChecked(e);
+            throw checkFailed(e);
         }
     }
 
@@ -59,65 +62,66 @@ public final class CutOverChecks {
      * @throws SyncException if the cut-over would fail
      * @throws OperatorNeededException if a server is not ready to say
      */
-    public void require(boolean pauses) throws InterruptedException {
+    public void requirePossible(boolean pauses) throws InterruptedException {
         try {
-            PreflightRun.requireNoObstacle(pauses ? ofPause() : ofStoppedWrites());
+            PreflightRun.throwIfBlocking(pauses ? checkPause() : checkWriteCounters());
         } catch (RetryLaterException e) {
-            throw notChecked(e);
+            throw checkFailed(e);
         }
     }
 
-    /** As {@link #require}, for the rights of a comparison with these logins. */
-    public void requireComparison(Deployment atSource, Deployment atTarget) throws InterruptedException {
+    /** As {@link #requirePossible}, for the permissions of a comparison with these logins. */
+    public void requireComparisonPermissions(Deployment atSource, Deployment atTarget) throws InterruptedException {
         try {
-            PreflightRun.requireNoObstacle(ofComparison(source.loggingInAs(atSource), target.loggingInAs(atTarget)));
+            PreflightRun.throwIfBlocking(checkComparison(source.withLoginOf(atSource), target.withLoginOf(atTarget)));
         } catch (RetryLaterException e) {
-            throw notChecked(e);
+            throw checkFailed(e);
         }
     }
 
-    private static List<Finding> ofComparison(ServerAccess source, ServerAccess target)
+    private static List<Finding> checkComparison(ServerAccess source, ServerAccess target)
             throws RetryLaterException, InterruptedException {
-        List<Finding> findings = new ArrayList<>(ComparisonRights.of("source", source));
-        findings.addAll(ComparisonRights.of("target", target));
+        List<Finding> findings = new ArrayList<>(ComparisonPermissions.check("source", source));
+        findings.addAll(ComparisonPermissions.check("target", target));
         return findings;
     }
 
-    private static OperatorNeededException notChecked(RetryLaterException why) {
+    private static OperatorNeededException checkFailed(RetryLaterException cause) {
         return new OperatorNeededException(
-                "A check before the cut-over failed: " + why.getMessage()
+                "A check before the cut-over failed: " + cause.getMessage()
                         + ". No write was paused, and the copy is unchanged; start the cut-over again",
-                why);
+                cause);
     }
 
     /** For a copy that is to end by a cut-over. It assumes that the comparison logs in as the copy does. */
-    List<Finding> all() throws RetryLaterException, InterruptedException {
-        List<Finding> findings = new ArrayList<>(options.writesStopped ? ofStoppedWrites() : ofPause());
-        findings.addAll(ofComparison(source, target));
-        String untracked = ChangeDetection.trackingRefusal(target, target.primaries());
-        if (untracked != null) {
+    List<Finding> checkAll() throws RetryLaterException, InterruptedException {
+        List<Finding> findings = new ArrayList<>(options.writesStopped ? checkWriteCounters() : checkPause());
+        findings.addAll(checkComparison(source, target));
+        String trackingRefusal = ChangeDetection.trackingRefusal(target, target.primaries());
+        if (trackingRefusal != null) {
             findings.add(new Finding(
                     Weight.WARNING,
-                    "The target does not report its changes (" + untracked
+                    "The target does not report its changes (" + trackingRefusal
                             + "), so the application cannot write until every key is compared",
                     "For a short cut-over, grant +hello and +client|tracking there"));
         }
         return findings;
     }
 
-    /** For a copy whose end is open: which kind a cut-over would be. Nothing of it stands in the way of the copy. */
-    Finding outlook() throws RetryLaterException, InterruptedException {
+    /** For a copy without a planned cut-over: describes how one would work. The finding never blocks the copy. */
+    Finding predictCutOver() throws RetryLaterException, InterruptedException {
         String refusal = pauseRefusal();
-        Finding way = refusal == null ? sentinels() : ofStoppedWrites().get(0);
-        if (way.weight() != Weight.FAILS) {
-            way = new Preflight(ofComparison(source, target))
-                    .obstacles().stream().findFirst().orElse(way);
+        Finding finding =
+                refusal == null ? checkSentinels() : checkWriteCounters().get(0);
+        if (finding.weight() != Weight.FAILS) {
+            finding = new Preflight(checkComparison(source, target))
+                    .obstacles().stream().findFirst().orElse(finding);
         }
-        if (way.weight() == Weight.FAILS) {
-            return new Finding(Weight.WARNING, "A cut-over would fail. " + way.seen(), way.advice());
+        if (finding.weight() == Weight.FAILS) {
+            return new Finding(Weight.WARNING, "A cut-over would fail. " + finding.seen(), finding.advice());
         }
         return refusal == null
-                ? way
+                ? finding
                 : new Finding(
                         Weight.OK,
                         "The source cannot pause writes (" + refusal
@@ -125,19 +129,19 @@ public final class CutOverChecks {
                         "");
     }
 
-    private List<Finding> ofPause() throws RetryLaterException, InterruptedException {
+    private List<Finding> checkPause() throws RetryLaterException, InterruptedException {
         String refusal = pauseRefusal();
         if (refusal == null) {
-            return List.of(sentinels());
+            return List.of(checkSentinels());
         }
         return List.of(new Finding(
                 Weight.FAILS,
                 "The source cannot pause writes for the cut-over: " + refusal,
                 "Grant its user +client|pause and +client|unpause. If the service forbids that, or the server is older than"
-                        + " Redis 6.2, " + WITHOUT_PAUSE));
+                        + " Redis 6.2, " + NO_PAUSE_ADVICE));
     }
 
-    private Finding sentinels() throws InterruptedException {
+    private Finding checkSentinels() throws InterruptedException {
         try {
             SentinelTimeoutCheck.check(source);
             return new Finding(Weight.OK, "The source can pause writes, so a cut-over will do that", "");
@@ -148,7 +152,7 @@ public final class CutOverChecks {
 
     private @Nullable String pauseRefusal() throws RetryLaterException, InterruptedException {
         for (NodeAddress node : source.primaries()) {
-            String refusal = CommandTrial.refusal(source, node, "CLIENT PAUSE", () -> tryPause(node));
+            String refusal = CommandProbe.findRefusal(source, node, "CLIENT PAUSE", () -> tryPause(node));
             if (refusal != null) {
                 return refusal;
             }
@@ -158,22 +162,22 @@ public final class CutOverChecks {
 
     private void tryPause(NodeAddress node) throws RetryLaterException, InterruptedException {
         try (ServerConnection probe = source.probe(node)) {
-            if (probe.askOrError("CLIENT", "PAUSE", "none", "WRITE") instanceof Reply.Failure failure
+            if (probe.callOrError("CLIENT", "PAUSE", "none", "WRITE") instanceof Reply.Failure failure
                     && !BAD_TIMEOUT.matcher(failure.text()).find()) {
                 // Another product may reject the timeout in other words. A pause of no time shortens no other.
-                CommandTrial.require(probe.askOrError("CLIENT", "PAUSE", "0", "WRITE"), node, "CLIENT PAUSE");
+                CommandProbe.requireSuccess(probe.callOrError("CLIENT", "PAUSE", "0", "WRITE"), node, "CLIENT PAUSE");
             }
         }
     }
 
-    private List<Finding> ofStoppedWrites() throws RetryLaterException, InterruptedException {
+    private List<Finding> checkWriteCounters() throws RetryLaterException, InterruptedException {
         for (NodeAddress node : source.primaries()) {
             try (ServerConnection probe = source.probe(node)) {
                 List<Reply> counters = new ArrayList<>();
-                for (CommandWords question : WriteCounts.QUESTIONS) {
-                    counters.add(Readiness.ask(probe, question));
+                for (RespCommand command : WriteDetector.SAMPLE_COMMANDS) {
+                    counters.add(Readiness.call(probe, command));
                 }
-                if (!WriteCounts.areShown(counters)) {
+                if (!WriteDetector.hasUsableCounters(counters)) {
                     return List.of(
                             new Finding(
                                     Weight.FAILS,

@@ -9,28 +9,28 @@ import org.jspecify.annotations.Nullable;
  *
  * @param sources the primaries of the source
  * @param targets the primaries of the target, first that of slot 0
- * @param sharded whether the target is a Redis Cluster
+ * @param isTargetSharded whether the target is a Redis Cluster
  * @param storedCopy the target's record of a copy
- * @param owner the process that copies to the target now; null if there is none
- * @param writtenPerSecond how many bytes the source writes; -1 if that is not known
+ * @param leaseHolder the process that copies to the target now; null if there is none
+ * @param writeBytesPerSecond how many bytes the source writes; -1 if that is not known
  */
 record DeploymentFacts(
         List<ServerFacts> sources,
         List<ServerFacts> targets,
-        boolean sharded,
+        boolean isTargetSharded,
         StoredCopy storedCopy,
-        @Nullable String owner,
-        long writtenPerSecond) {
+        @Nullable String leaseHolder,
+        long writeBytesPerSecond) {
 
     /**
-     * What the target has of an earlier copy.
+     * The state of an earlier copy in the target.
      *
      * @param exists whether the target holds one
-     * @param selection the keys of that copy
-     * @param ownKeys how many own keys a copy has left in slot 0
+     * @param selection which keys that copy takes
+     * @param metadataKeyCount how many of its metadata keys a copy has left in slot 0
      */
-    record StoredCopy(boolean exists, @Nullable String selection, long ownKeys) {
-        static final StoredCopy NOTHING = new StoredCopy(false, null, 0);
+    record StoredCopy(boolean exists, @Nullable String selection, long metadataKeyCount) {
+        static final StoredCopy NONE = new StoredCopy(false, null, 0);
     }
 
     long sumAtSource(String field) {

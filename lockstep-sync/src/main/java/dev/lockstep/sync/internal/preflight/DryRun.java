@@ -4,22 +4,22 @@ import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.sink.CopyOptions;
-import dev.lockstep.sync.internal.sink.CopyRecord;
-import dev.lockstep.sync.internal.sink.Membership;
-import dev.lockstep.sync.internal.sink.ShardRecord;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.sync.internal.sink.Membership;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.source.ChangeDetection;
-import dev.lockstep.sync.internal.source.PsyncOffer;
+import dev.lockstep.sync.internal.source.PsyncSupport;
 import dev.lockstep.sync.internal.source.SourceChecks;
-import dev.lockstep.sync.internal.failure.ErrorReplyException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import java.io.IOException;
@@ -31,10 +31,13 @@ import java.util.LongSummaryStatistics;
 import java.util.Set;
 import java.util.function.LongSupplier;
 
-/** Makes the checks of a start, and those that take too long for one. It changes nothing. Confined to one thread. */
+/**
+ * The dry run of a copy: runs the checks of a normal start, plus those that take too long for one, and reports all findings. It changes
+ * nothing. Confined to one thread.
+ */
 public final class DryRun {
 
-    private static final long MEASURED_MILLIS = 1_000;
+    private static final long WRITE_RATE_SAMPLE_MILLIS = 1_000;
     private static final String[] SOURCE_SETTINGS = {"client-output-buffer-limit", SourceChecks.DISKLESS};
     private static final String[] TARGET_SETTINGS = {
         "databases",
@@ -47,104 +50,105 @@ public final class DryRun {
     private final CopyOptions options;
     private final ServerAccess source;
     private final ServerAccess target;
-    private final LongSupplier wallClock;
-    private final PreflightRun start;
+    private final LongSupplier wallClockMillis;
+    private final PreflightRun startChecks;
 
-    public DryRun(ServerAccess source, ServerAccess target, CopyOptions options, LongSupplier wallClock) {
+    public DryRun(ServerAccess source, ServerAccess target, CopyOptions options, LongSupplier wallClockMillis) {
         this.options = options;
         this.source = source;
         this.target = target;
-        this.wallClock = wallClock;
-        this.start = new PreflightRun(source, target, options);
+        this.wallClockMillis = wallClockMillis;
+        this.startChecks = new PreflightRun(source, target, options);
     }
 
-    private OwnKeys own() {
-        return options.selection.own();
+    private MetadataKeys metadataKeys() {
+        return options.selection.metadataKeys();
     }
 
     /** Takes a few seconds, unless it waits for a server that is loading or busy. */
     public Preflight run() throws InterruptedException {
         try {
-            return new Preflight(Waiting.until(this::findings, Waiting.WHILE_AT_WORK));
+            return new Preflight(CheckRetrier.retry(this::collectFindings, CheckRetrier.WHILE_LOADING_OR_BUSY));
         } catch (RetryLaterException e) {
             throw new SyncException("A check failed: " + e.getMessage() + ". Try again", e);
         }
     }
 
-    private List<Finding> findings() throws RetryLaterException, InterruptedException {
-        start.checkApart();
-        List<Finding> unserved = TargetTrials.slots(target);
+    private List<Finding> collectFindings() throws RetryLaterException, InterruptedException {
+        startChecks.requireDistinctDeployments();
+        List<Finding> unserved = TargetProbes.checkAllSlotsServed(target);
         if (!unserved.isEmpty()) {
-            return unserved; // such a cluster answers no question about keys
+            return unserved; // such a cluster rejects all commands on keys
         }
         List<NodeAddress> primaries = source.primaries();
-        KnownDeployment sourceSide =
-                KnownDeployment.read(source, source.askEach(primaries, Readiness::facts), OwnKeys.UNNAMED);
-        KnownDeployment targetSide =
-                KnownDeployment.read(target, target.askEach(target.primaries(), Readiness::facts), own());
+        InspectedDeployment sourceSide = InspectedDeployment.read(
+                source, source.queryEach(primaries, Readiness::readFacts), MetadataKeys.UNNAMED);
+        InspectedDeployment targetSide = InspectedDeployment.read(
+                target, target.queryEach(target.primaries(), Readiness::readFacts), metadataKeys());
         CopyRecord storedRecord =
-                sourceSide.isSourceOf(targetSide.storedRecord()) ? targetSide.storedRecord() : CopyRecord.NOTHING;
-        PsyncOffer offer = start.offerNow();
-        CopyWay way = start.way(offer, storedRecord);
-        List<ServerFacts> sources = source.askEach(
+                sourceSide.isSourceOf(targetSide.storedRecord()) ? targetSide.storedRecord() : CopyRecord.EMPTY;
+        PsyncSupport psyncSupport = startChecks.probePsync();
+        CopyMethod method = startChecks.chooseMethod(psyncSupport, storedRecord);
+        List<ServerFacts> sources = source.queryEach(
                 primaries,
                 server -> new ServerInspection(server)
-                        .facts(neededAtSource(way, offer, server), wallClock, SOURCE_SETTINGS));
+                        .facts(requiredSourceCommands(method, psyncSupport, server), wallClockMillis, SOURCE_SETTINGS));
         List<ServerFacts> targets = new ArrayList<>();
-        DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NOTHING;
-        String owner = null;
-        List<Finding> besideMembers = List.of();
-        boolean lost = false;
+        DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NONE;
+        String leaseHolder = null;
+        List<Finding> memberConflicts = List.of();
+        boolean hasRecordedLoss = false;
         for (NodeAddress node : target.primaries()) {
             try (ServerConnection probe = target.probe(node)) {
                 if (targets.isEmpty()) {
-                    owner = probe.askOrError("GET", own().owner(options.member)).string();
-                    besideMembers = besideMembers(probe, sourceSide.isSourceOf(targetSide.storedRecord()));
+                    leaseHolder = probe.callOrError("GET", metadataKeys().leaseOwnerKey(options.member))
+                            .string();
+                    memberConflicts = memberConflicts(probe, sourceSide.isSourceOf(targetSide.storedRecord()));
                     storedCopy = storedCopy(probe, storedRecord);
-                    lost = KnownDeployment.hasLossNote(probe, own());
+                    hasRecordedLoss = InspectedDeployment.hasRecordedLoss(probe, metadataKeys());
                 }
                 targets.add(new ServerInspection(probe)
                         .facts(
-                                NeededRights.ofTarget(anySlotOf(node), target.isSharded(), own()),
-                                wallClock,
+                                RequiredCommands.ofTarget(anySlotOf(node), target.isSharded(), metadataKeys()),
+                                wallClockMillis,
                                 TARGET_SETTINGS));
             }
         }
-        long writeRate = way.isKeywise() ? -1 : writeRate(primaries, sources);
+        long writeRate = method.isKeywise() ? -1 : measureWriteRate(primaries, sources);
         List<Finding> findings = new ArrayList<>(PreflightChecks.all(
-                new DeploymentFacts(sources, targets, target.isSharded(), storedCopy, owner, writeRate),
+                new DeploymentFacts(sources, targets, target.isSharded(), storedCopy, leaseHolder, writeRate),
                 options.selection,
                 options.existing,
-                way.isKeywise()));
-        if (way.isKeywise()) {
-            ChangeDetection detection = ChangeDetection.offeredBy(source, primaries);
-            findings.add(way.warning(detection));
-            findings.addAll(HotKeyCheck.run(source, primaries, detection, options.selection.atSource()));
-            sources.forEach(server -> findings.addAll(KeywiseChecks.of(server)));
-            findings.addAll(LargeKeys.find(
+                method.isKeywise()));
+        if (method.isKeywise()) {
+            ChangeDetection detection = ChangeDetection.probe(source, primaries);
+            findings.add(method.keywiseWarning(detection));
+            findings.addAll(HotKeyCheck.run(source, primaries, detection, options.selection.withoutMapping()));
+            sources.forEach(server -> findings.addAll(KeywiseChecks.check(server)));
+            findings.addAll(LargeKeyCheck.find(
                     source,
                     sources,
-                    options.selection.atSource(),
+                    options.selection.withoutMapping(),
                     Runtime.getRuntime().maxMemory()));
         } else {
-            findings.add(asReplica(way, offer));
-            sources.forEach(server -> SourceChecks.snapshot(server).ifPresent(findings::add));
+            findings.add(psyncFinding(method, psyncSupport));
+            sources.forEach(server -> SourceChecks.checkSnapshot(server).ifPresent(findings::add));
         }
-        if (!options.acceptsLoss && (lost || (storedCopy.exists() && !way.isKeywise()))) {
-            SourceChecks.loss(
+        if (!options.acceptsSourceDataLoss && (hasRecordedLoss || (storedCopy.exists() && !method.isKeywise()))) {
+            SourceChecks.checkDataLoss(
                             sources,
                             storedRecord.shards().stream()
-                                    .map(ShardRecord::history)
+                                    .map(ShardRecord::replicationId)
                                     .toList(),
-                            lost)
+                            hasRecordedLoss)
                     .ifPresent(findings::add);
         }
-        findings.addAll(besideMembers);
-        findings.addAll(start.cutOverMarks());
-        findings.addAll(sourceSide.besideOthers(targetSide, options.selection));
+        findings.addAll(memberConflicts);
+        findings.addAll(startChecks.checkCutOverMarks());
+        findings.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
         // The keys of a shared target may all belong to other copies.
-        if (!own().isNamed()
-                && !options.emptiesTarget
+        if (!metadataKeys().isNamed()
+                && !options.allowsEmptySource
                 && !storedCopy.exists()
                 && isEmpty(sources)
                 && !isEmpty(targets)) {
@@ -154,83 +158,97 @@ public final class DryRun {
                             + " source has one",
                     "Did you swap source and target? To have the target emptied, choose --existing replace"));
         }
-        findings.addAll(start.ofWayAndEnd(way, sources));
+        findings.addAll(startChecks.checkMethodAndCutOver(method, sources));
         if (!options.endsByCutOver) {
-            findings.add(new CutOverChecks(source, target, options).outlook());
+            findings.add(new CutOverChecks(source, target, options).predictCutOver());
         }
-        findings.addAll(TargetTrials.restore(target, own()));
-        findings.addAll(TargetTrials.libraries(source, target, own()));
-        findings.addAll(start.mapping(way));
-        findings.addAll(ValueSurvey.run(options, source, target));
-        findings.addAll(way.isKeywise() ? List.of() : spool(sources));
+        findings.addAll(TargetProbes.checkRestore(target, metadataKeys()));
+        findings.addAll(TargetProbes.checkLibraries(source, target, metadataKeys()));
+        findings.addAll(startChecks.findMappingConflicts(method));
+        findings.addAll(ValueCompatibilityCheck.run(options, source, target));
+        findings.addAll(method.isKeywise() ? List.of() : checkSpool(sources));
         return findings;
     }
 
-    private List<Finding> besideMembers(ServerConnection records, boolean isSameSource)
+    /** Finds running members (processes that each copy some slots) whose options or source differ from this copy's. */
+    private List<Finding> memberConflicts(ServerConnection records, boolean isSameSource)
             throws RetryLaterException, InterruptedException {
         try {
-            String obstacle = Membership.obstacle(records, options, isSameSource);
-            return obstacle == null ? List.of() : List.of(new Finding(Weight.FAILS, obstacle, ""));
+            String blocker = Membership.findConflict(records, options, isSameSource);
+            return blocker == null ? List.of() : List.of(new Finding(Weight.FAILS, blocker, ""));
         } catch (ErrorReplyException e) {
             return List.of(Finding.unchecked("Whether members copy to the target is not known: " + e.getMessage(), ""));
         }
     }
 
-    private List<CommandWords> neededAtSource(CopyWay way, PsyncOffer offer, ServerConnection probe)
+    private List<RespCommand> requiredSourceCommands(
+            CopyMethod method, PsyncSupport psyncSupport, ServerConnection probe)
             throws RetryLaterException, InterruptedException {
-        if (way.isKeywise()) {
-            return KeywiseChecks.needed(ExpiryTimes.of(probe.facts().version()), source.isSharded());
+        if (method.isKeywise()) {
+            return KeywiseChecks.requiredCommands(ExpiryQuery.of(probe.facts().version()), source.isSharded());
         }
-        // The offer has tried these, which a server before 7.0 cannot be asked about. A renamed PSYNC has other rights.
-        Set<String> tried = offer.verdict() == PsyncOffer.Verdict.OFFERED
+        // The PSYNC probe has already tested these, which a server before 7.0 cannot dry-run. A renamed PSYNC has
+        // other permissions.
+        Set<String> tried = psyncSupport.verdict() == PsyncSupport.Verdict.SUPPORTED
                 ? Set.of("REPLCONF", "PSYNC")
-                : options.psync.isRenamed() ? Set.of("PSYNC") : Set.of();
-        return NeededRights.ofSource().stream()
+                : options.psyncName.isRenamed() ? Set.of("PSYNC") : Set.of();
+        return RequiredCommands.ofSource().stream()
                 .filter(command -> !tried.contains(command.name()))
                 .toList();
     }
 
-    private Finding asReplica(CopyWay way, PsyncOffer offer) {
-        Finding obstacle = way.obstacle(own());
-        if (obstacle != null) {
-            return obstacle;
+    private Finding psyncFinding(CopyMethod method, PsyncSupport psyncSupport) {
+        Finding blocker = method.blockingFinding(metadataKeys());
+        if (blocker != null) {
+            return blocker;
         }
-        return offer.verdict() == PsyncOffer.Verdict.OFFERED
+        return psyncSupport.verdict() == PsyncSupport.Verdict.SUPPORTED
                 ? new Finding(
-                        Weight.OK, "The source offers " + options.psync + ", so sync follows it as a replica does", "")
+                        Weight.OK,
+                        "The source offers " + options.psyncName + ", so sync follows it as a replica does",
+                        "")
                 : Finding.unchecked(
-                        "Sync will ask for " + options.psync + ", which could not be tried (" + offer.why() + ")", "");
+                        "Sync will ask for " + options.psyncName + ", which could not be tried ("
+                                + psyncSupport.reason() + ")",
+                        "");
     }
 
     private static boolean isEmpty(List<ServerFacts> servers) {
-        return servers.stream().allMatch(server -> server.keys().isEmpty());
+        return servers.stream().allMatch(server -> server.keysByDatabase().isEmpty());
     }
 
     private DeploymentFacts.StoredCopy storedCopy(ServerConnection probe, CopyRecord storedRecord)
             throws RetryLaterException, InterruptedException {
-        Reply own = probe.askOrError(
-                "EXISTS", own().records(), own().owner(), own().epoch(), own().checkpoints(0), own().waitMarker(0));
-        return new DeploymentFacts.StoredCopy(storedRecord.isBegun(), storedRecord.selection(), own.number(0));
+        Reply existingCount = probe.callOrError(
+                "EXISTS",
+                metadataKeys().recordsKey(),
+                metadataKeys().leaseOwnerKey(),
+                metadataKeys().leaseEpochKey(),
+                metadataKeys().checkpointKey(0),
+                metadataKeys().waitMarkerKey(0));
+        return new DeploymentFacts.StoredCopy(
+                storedRecord.isStarted(), storedRecord.selection(), existingCount.number(0));
     }
 
     /** The bytes that the source writes per second. A primary without a backlog does not count them, so its network input stands in. */
-    private long writeRate(List<NodeAddress> primaries, List<ServerFacts> before)
+    private long measureWriteRate(List<NodeAddress> primaries, List<ServerFacts> before)
             throws RetryLaterException, InterruptedException {
-        Thread.sleep(MEASURED_MILLIS);
-        List<ServerFacts> after = source.askEach(primaries, Readiness::facts);
+        Thread.sleep(WRITE_RATE_SAMPLE_MILLIS);
+        List<ServerFacts> after = source.queryEach(primaries, Readiness::readFacts);
         long writeRate = 0;
         for (int i = 0; i < after.size(); i++) {
-            ServerFacts now = after.get(i);
-            long written = now.number("master_repl_offset") - before.get(i).number("master_repl_offset");
-            boolean counts = now.number("repl_backlog_active") == 1;
-            writeRate += counts
+            ServerFacts current = after.get(i);
+            long written = current.number("master_repl_offset") - before.get(i).number("master_repl_offset");
+            boolean hasBacklog = current.number("repl_backlog_active") == 1;
+            writeRate += hasBacklog
                     ? Math.max(0, written)
-                    : (long) (1024 * Double.parseDouble("0" + now.text("instantaneous_input_kbps")));
+                    : (long) (1024 * Double.parseDouble("0" + current.text("instantaneous_input_kbps")));
         }
         return writeRate;
     }
 
-    private List<Finding> spool(List<ServerFacts> sources) {
+    /** Checks the folder in which replication data is buffered until the target has it. */
+    private List<Finding> checkSpool(List<ServerFacts> sources) {
         Path folder =
                 options.spoolFolder(source.deployment(), target.deployment()).toAbsolutePath();
         Path nearest = folder;
@@ -240,8 +258,8 @@ public final class DryRun {
         LongSummaryStatistics sizes = sources.stream()
                 .mapToLong(server -> server.number("used_memory_dataset"))
                 .summaryStatistics();
-        long largest = sizes.getMax();
-        long all = sizes.getSum();
+        long largestShardBytes = sizes.getMax();
+        long totalBytes = sizes.getSum();
         List<Finding> findings = new ArrayList<>();
         try {
             if (nearest == null || !Files.isDirectory(nearest) || !Files.isWritable(nearest)) {
@@ -250,23 +268,24 @@ public final class DryRun {
                         nearest + " cannot be written to, for the spool " + folder,
                         "Choose another --spool"));
             }
-            long room = Files.getFileStore(nearest).getUsableSpace();
-            if (room < all) {
+            long usableBytes = Files.getFileStore(nearest).getUsableSpace();
+            if (usableBytes < totalBytes) {
                 findings.add(new Finding(
                         Weight.WARNING,
-                        "The data of the source takes " + (all >> 20)
-                                + " MiB in memory, and the spool's disk has room for " + (room >> 20)
+                        "The data of the source takes " + (totalBytes >> 20)
+                                + " MiB in memory, and the spool's disk has room for " + (usableBytes >> 20)
                                 + " MiB: the snapshots may not fit",
                         "Choose another --spool, or make room"));
             }
         } catch (IOException e) {
             findings.add(Finding.unchecked("The room for the spool is not known: " + e.getMessage(), ""));
         }
-        if (largest > options.spoolBytes) {
+        if (largestShardBytes > options.maxSpoolBytes) {
             findings.add(new Finding(
                     Weight.WARNING,
-                    "A shard of the source has " + (largest >> 20) + " MiB of data in memory, and its spool may take "
-                            + (options.spoolBytes >> 20) + " MiB: its snapshot may not fit",
+                    "A shard of the source has " + (largestShardBytes >> 20)
+                            + " MiB of data in memory, and its spool may take " + (options.maxSpoolBytes >> 20)
+                            + " MiB: its snapshot may not fit",
                     "Give more with --spool-size"));
         }
         return findings.isEmpty() ? List.of(new Finding(Weight.OK, "The spool " + folder + " has room", "")) : findings;

@@ -4,8 +4,10 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.ChangeFeed;
 import dev.lockstep.sync.internal.server.Reply;
@@ -13,8 +15,6 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.DumpCost;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Keyspace;
 import java.nio.ByteBuffer;
@@ -28,26 +28,26 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Finds the keys that are too large for how often they change, for a copy key by key. It listens to the source's changes for a moment, and
- * asks for sizes. It dumps nothing, since that is what holds the source up.
+ * Finds the keys that are too large for how often they change. A key-by-key copy DUMPs a key after each change, which blocks the source, so
+ * large keys get a cooldown between reads. The check listens to the source's changes briefly and queries sizes; it dumps nothing.
  */
 final class HotKeyCheck {
 
     private static final long LISTENING_MILLIS = 1_000;
-    private static final int MOST_NAMED = 10;
+    private static final int MAX_REPORTED_KEYS = 10;
 
-    private record Hot(DatabaseKey key, long bytes, int changes) {}
+    private record HotKey(DatabaseKey key, long bytes, int changes) {}
 
-    /** Counts the changes of the names that were reported last, so a key that changes often stays. */
-    private static final class Changes implements ChangeFeed.Listener {
-        private static final int MOST_NAMES = 10_000;
+    /** Counts changes per key in an LRU map, so a key that changes often stays in it. */
+    private static final class ChangeCounter implements ChangeFeed.Listener {
+        private static final int MAX_TRACKED_KEYS = 10_000;
 
         private final Map<ByteBuffer, Integer> byName = new LinkedHashMap<>(16, 0.75f, true);
 
         @Override
-        public synchronized void key(byte[] key) {
+        public synchronized void onKeyChanged(byte[] key) {
             byName.merge(ByteBuffer.wrap(key), 1, Integer::sum);
-            if (byName.size() > MOST_NAMES) {
+            if (byName.size() > MAX_TRACKED_KEYS) {
                 byName.remove(byName.keySet().iterator().next());
             }
         }
@@ -59,47 +59,47 @@ final class HotKeyCheck {
         }
 
         @Override
-        public void flushed() {}
+        public void onFlush() {}
 
         @Override
-        public void broken(String why) {}
+        public void onDisconnected(String reason) {}
     }
 
     private HotKeyCheck() {}
 
     /** @param selection as the source names the keys */
     static List<Finding> run(
-            ServerAccess source, List<NodeAddress> primaries, ChangeDetection detection, Selection selection)
+            ServerAccess source, List<NodeAddress> primaries, ChangeDetection detection, KeySelection selection)
             throws RetryLaterException, InterruptedException {
         if (detection.kind() == ChangeDetection.Kind.NONE) {
             return List.of(unchecked("nothing tells which keys change"));
         }
-        List<Hot> found = new ArrayList<>();
+        List<HotKey> hotKeys = new ArrayList<>();
         try {
-            for (Map.Entry<NodeAddress, Changes> each :
+            for (Map.Entry<NodeAddress, ChangeCounter> each :
                     listen(source, primaries, detection.kind()).entrySet()) {
                 try (ServerConnection probe = source.probe(each.getKey())) {
-                    found.addAll(measure(probe, each.getValue().repeated(), selection));
+                    hotKeys.addAll(measure(probe, each.getValue().repeated(), selection));
                 }
             }
         } catch (OperatorNeededException e) {
             return List.of(unchecked(String.valueOf(e.getMessage())));
         }
-        return found.stream()
-                .sorted(Comparator.comparingLong(Hot::bytes).reversed())
-                .limit(MOST_NAMED)
+        return hotKeys.stream()
+                .sorted(Comparator.comparingLong(HotKey::bytes).reversed())
+                .limit(MAX_REPORTED_KEYS)
                 .map(HotKeyCheck::warning)
                 .toList();
     }
 
-    private static Map<NodeAddress, Changes> listen(
+    private static Map<NodeAddress, ChangeCounter> listen(
             ServerAccess source, List<NodeAddress> primaries, ChangeDetection.Kind kind)
             throws RetryLaterException, InterruptedException {
-        Map<NodeAddress, Changes> changes = new HashMap<>();
+        Map<NodeAddress, ChangeCounter> changes = new HashMap<>();
         List<ChangeFeed> feeds = new ArrayList<>();
         try {
             for (NodeAddress node : primaries) {
-                feeds.add(kind.open(source, node, changes.computeIfAbsent(node, first -> new Changes())));
+                feeds.add(kind.open(source, node, changes.computeIfAbsent(node, first -> new ChangeCounter())));
             }
             Thread.sleep(LISTENING_MILLIS);
         } finally {
@@ -108,41 +108,42 @@ final class HotKeyCheck {
         return changes;
     }
 
-    private static List<Hot> measure(ServerConnection node, Map<ByteBuffer, Integer> changes, Selection selection)
+    private static List<HotKey> measure(ServerConnection node, Map<ByteBuffer, Integer> changes, KeySelection selection)
             throws RetryLaterException, InterruptedException {
-        List<Hot> found = new ArrayList<>();
+        List<HotKey> hotKeys = new ArrayList<>();
         for (Keyspace keyspace : node.keyspace()) { // tracking does not name a key's database
             List<DatabaseKey> keys = changes.keySet().stream()
                     .map(name -> new DatabaseKey(keyspace.database(), name))
-                    .filter(selection::copies)
+                    .filter(selection::selectsUserKey)
                     .toList();
-            List<Reply> sizes = node.askIn(
+            List<Reply> sizes = node.callInDatabase(
                     keyspace.database(),
                     keys.stream()
-                            .map(key -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key.bytes()))
+                            .map(key -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key.bytes()))
                             .toList(),
                     Reply.Failure::isSlotMove);
             for (int i = 0; i < keys.size(); i++) {
-                Hot key = new Hot(
+                HotKey key = new HotKey(
                         keys.get(i),
                         sizes.get(i).number(0),
                         changes.getOrDefault(keys.get(i).name(), 0));
                 if (isTooLarge(key.bytes(), key.changes())) {
-                    found.add(key);
+                    hotKeys.add(key);
                 }
             }
         }
-        return found;
+        return hotKeys;
     }
 
-    /** Whether a key of this size, which has changed so often while the check listened, would change again within a notable rest. */
+    /** Whether a key of this size gets a significant cooldown, and would change again within it at the observed rate. */
     static boolean isTooLarge(long bytes, int changes) {
-        long rest = DumpCost.restNanos(DumpCost.estimatedNanos(bytes));
-        return rest >= DumpCost.NOTABLE_REST_NANOS && rest * changes >= TimeUnit.MILLISECONDS.toNanos(LISTENING_MILLIS);
+        long cooldownNanos = DumpCost.cooldownNanos(DumpCost.estimatedNanos(bytes));
+        return cooldownNanos >= DumpCost.REPORTED_COOLDOWN_NANOS
+                && cooldownNanos * changes >= TimeUnit.MILLISECONDS.toNanos(LISTENING_MILLIS);
     }
 
-    private static Finding warning(Hot hot) {
-        long work = DumpCost.estimatedNanos(hot.bytes());
+    private static Finding warning(HotKey hot) {
+        long dumpNanos = DumpCost.estimatedNanos(hot.bytes());
         return new Finding(
                 Weight.WARNING,
                 String.format(
@@ -153,13 +154,14 @@ final class HotKeyCheck {
                         hot.key(),
                         hot.bytes() >> 20,
                         hot.changes(),
-                        TimeUnit.NANOSECONDS.toMillis(work),
-                        DumpCost.restNanos(work) / 1e9),
+                        TimeUnit.NANOSECONDS.toMillis(dumpNanos),
+                        DumpCost.cooldownNanos(dumpNanos) / 1e9),
                 DumpCost.ADVICE);
     }
 
-    private static Finding unchecked(String why) {
+    private static Finding unchecked(String reason) {
         return Finding.unchecked(
-                "sync could not look for large keys that change often: " + why, "The copy names such keys in its log");
+                "sync could not look for large keys that change often: " + reason,
+                "The copy names such keys in its log");
     }
 }

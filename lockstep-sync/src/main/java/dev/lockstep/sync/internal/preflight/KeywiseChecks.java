@@ -4,48 +4,48 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.NoTouch;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Finds what a copy key by key needs from a primary of the source. Pure functions. */
+/** Checks that a source primary supports a key-by-key copy (by SCAN and DUMP instead of PSYNC). Pure functions. */
 final class KeywiseChecks {
 
     private KeywiseChecks() {}
 
     /** The commands that the copy sends, as examples for {@code ACL DRYRUN}. */
-    static List<CommandWords> needed(ExpiryTimes expiries, boolean sharded) {
-        List<CommandWords> needed = new ArrayList<>(List.of(
-                CommandWords.of("PING"),
-                CommandWords.of("INFO"),
-                CommandWords.select(0),
-                CommandWords.of("HGETALL", OwnKeys.UNNAMED.records()),
-                CommandWords.of("SCAN", "0"),
-                CommandWords.of("EXISTS", "key"),
-                CommandWords.of("DUMP", "key"),
-                expiries.about(ascii("key")),
-                CommandWords.of("MEMORY", "USAGE", "key"),
-                CommandWords.of("MULTI"),
-                CommandWords.of("EXEC")));
-        if (expiries == ExpiryTimes.LEFT) {
-            needed.add(CommandWords.of("TIME"));
+    static List<RespCommand> requiredCommands(ExpiryQuery expiryQuery, boolean sharded) {
+        List<RespCommand> needed = new ArrayList<>(List.of(
+                RespCommand.of("PING"),
+                RespCommand.of("INFO"),
+                RespCommand.select(0),
+                RespCommand.of("HGETALL", MetadataKeys.UNNAMED.recordsKey()),
+                RespCommand.of("SCAN", "0"),
+                RespCommand.of("EXISTS", "key"),
+                RespCommand.of("DUMP", "key"),
+                expiryQuery.commandFor(ascii("key")),
+                RespCommand.of("MEMORY", "USAGE", "key"),
+                RespCommand.of("MULTI"),
+                RespCommand.of("EXEC")));
+        if (expiryQuery == ExpiryQuery.RELATIVE) {
+            needed.add(RespCommand.of("TIME"));
         }
         if (sharded) {
-            needed.add(CommandWords.of("CLUSTER", "NODES"));
-            needed.add(CommandWords.of("ASKING"));
+            needed.add(RespCommand.of("CLUSTER", "NODES"));
+            needed.add(RespCommand.of("ASKING"));
         }
         return needed;
     }
 
-    /** The findings beyond those of {@link PreflightChecks}, for a server whose rights were checked for {@link #needed}. */
-    static List<Finding> of(ServerFacts server) {
+    /** The findings beyond those of {@link PreflightChecks}, for a server whose permissions were checked for {@link #requiredCommands}. */
+    static List<Finding> check(ServerFacts server) {
         List<Finding> findings = new ArrayList<>();
-        List<String> absent = new ArrayList<>(server.rights().absent());
-        if (absent.remove("memory") || server.rights().lacking().contains("memory")) {
+        List<String> absent = new ArrayList<>(server.permissions().absent());
+        if (absent.remove("memory") || server.permissions().denied().contains("memory")) {
             findings.add(new Finding(
                     Weight.WARNING,
                     server.address()

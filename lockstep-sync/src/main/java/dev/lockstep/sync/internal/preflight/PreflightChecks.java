@@ -5,9 +5,9 @@ import static dev.lockstep.sync.internal.source.SourceChecks.mib;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.rdb.RestoreStamp;
+import dev.lockstep.sync.internal.rdb.RestoreEncoding;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -21,201 +21,207 @@ import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/** Draws the findings of a preflight from the facts about both sides. Pure functions. */
+/** Derives the findings of the checks before a copy from the collected facts about its source and target. Pure functions. */
 final class PreflightChecks {
 
     private static final long MIB = 1 << 20;
     /** The lowest rate at which a server that is not overloaded sends a snapshot. */
-    private static final long SNAPSHOT_PER_SECOND = 50 * MIB;
+    private static final long SNAPSHOT_BYTES_PER_SECOND = 50 * MIB;
 
     private static final long SHORT_BACKLOG_SECONDS = 60;
-    private static final long CLOCK_MILLIS = 500;
-    private static final long USUAL_BULK = 512 * MIB;
+    private static final long MAX_CLOCK_SKEW_MILLIS = 500;
+    private static final long DEFAULT_MAX_BULK_BYTES = 512 * MIB;
 
     /** By these sync ends the connections of a former process. Without them it needs WATCH. */
-    private static final List<String> TO_KILL = List.of("client|list", "client|kill");
+    private static final List<String> KILL_COMMANDS = List.of("client|list", "client|kill");
 
-    /** Every release has these, and every copy sends them to its target. {@link TargetTrials} tries RESTORE. */
-    private static final List<String> BASIC =
+    /** Every release has these, and every copy sends them to its target. {@link TargetProbes} tries RESTORE. */
+    private static final List<String> BASIC_COMMANDS =
             List.of("multi", "exec", "scan", "get", "set", "incr", "del", "dump", "hget", "hset", "hgetall");
 
     private final DeploymentFacts facts;
-    private final Selection selection;
+    private final KeySelection selection;
     private final Existing existing;
     private final List<Finding> findings = new ArrayList<>();
 
-    private PreflightChecks(DeploymentFacts facts, Selection selection, Existing existing) {
+    private PreflightChecks(DeploymentFacts facts, KeySelection selection, Existing existing) {
         this.facts = facts;
         this.selection = selection;
         this.existing = existing;
     }
 
     /** The failures that INFO alone proves. They prevent the start of a copy. */
-    static List<Finding> fatal(DeploymentFacts facts, Selection selection) {
+    static List<Finding> fatal(DeploymentFacts facts, KeySelection selection) {
         PreflightChecks checks = new PreflightChecks(facts, selection, Existing.REPLACE);
-        checks.databases();
-        checks.eviction();
+        checks.checkDatabases();
+        checks.checkEviction();
         return checks.findings.stream()
                 .filter(finding -> finding.weight() == Weight.FAILS)
                 .toList();
     }
 
     /** @param keywise whether the source is copied key by key; {@link KeywiseChecks} has more for that */
-    static List<Finding> all(DeploymentFacts facts, Selection selection, Existing existing, boolean keywise) {
+    static List<Finding> all(DeploymentFacts facts, KeySelection selection, Existing existing, boolean keywise) {
         PreflightChecks checks = new PreflightChecks(facts, selection, existing);
-        checks.sides();
-        checks.rights(keywise);
-        checks.modules();
-        checks.indexes();
-        checks.formats();
-        checks.databases();
+        checks.describeSides();
+        checks.checkPermissions(keywise);
+        checks.checkModules();
+        checks.checkIndexes();
+        checks.checkFormats();
+        checks.checkDatabases();
         if (!keywise) {
-            checks.sourceBuffers();
+            checks.checkSourceBuffers();
         }
-        checks.targetState();
-        checks.targetWrites();
-        checks.eviction();
-        checks.memory();
-        checks.clocks();
+        checks.checkTargetState();
+        checks.checkTargetWritable();
+        checks.checkEviction();
+        checks.checkMemory();
+        checks.checkClocks();
         return checks.findings;
     }
 
-    private void ok(String what) {
-        findings.add(new Finding(Weight.OK, what, ""));
+    private void ok(String message) {
+        findings.add(new Finding(Weight.OK, message, ""));
     }
 
-    private void warn(String what, String advice) {
-        findings.add(new Finding(Weight.WARNING, what, advice));
+    private void warn(String message, String advice) {
+        findings.add(new Finding(Weight.WARNING, message, advice));
     }
 
-    private void unchecked(String what, String advice) {
-        findings.add(Finding.unchecked(what, advice));
+    private void unchecked(String message, String advice) {
+        findings.add(Finding.unchecked(message, advice));
     }
 
-    private void fail(String what, String advice) {
-        findings.add(new Finding(Weight.FAILS, what, advice));
+    private void fail(String message, String advice) {
+        findings.add(new Finding(Weight.FAILS, message, advice));
     }
 
-    static String number(long number) {
+    static String formatNumber(long number) {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
     /** Counts the keys in the databases that are copied. */
-    private static long keys(List<ServerFacts> servers, IntPredicate copied) {
+    private static long countKeys(List<ServerFacts> servers, IntPredicate copied) {
         return servers.stream()
-                .flatMap(server -> server.keys().entrySet().stream())
+                .flatMap(server -> server.keysByDatabase().entrySet().stream())
                 .filter(each -> copied.test(each.getKey()))
                 .mapToLong(Map.Entry::getValue)
                 .sum();
     }
 
-    private void sides() {
-        ok("The source is " + side(facts.sources(), selection::hasSourceDatabase));
-        ok("The target is " + side(facts.targets(), selection::hasDatabase));
-        int libraries =
-                facts.sources().stream().mapToInt(ServerFacts::libraries).max().orElse(0);
+    private void describeSides() {
+        ok("The source is " + describeSide(facts.sources(), selection::hasSourceDatabase));
+        ok("The target is " + describeSide(facts.targets(), selection::hasDatabase));
+        int libraries = facts.sources().stream()
+                .mapToInt(ServerFacts::libraryCount)
+                .max()
+                .orElse(0);
         if (libraries > 0) {
             ok("The source has " + libraries + " libraries of functions, which are copied too");
         }
     }
 
-    private String side(List<ServerFacts> servers, IntPredicate copied) {
+    private String describeSide(List<ServerFacts> servers, IntPredicate copied) {
         return (servers.size() == 1 ? "one primary" : servers.size() + " primaries") + ", "
                 + servers.stream()
                         .map(server -> server.version().toString())
                         .distinct()
                         .sorted()
                         .collect(Collectors.joining(" and "))
-                + ", " + number(keys(servers, copied)) + " keys, "
+                + ", " + formatNumber(countKeys(servers, copied)) + " keys, "
                 + mib(servers.stream()
                         .mapToLong(server -> server.number("used_memory"))
                         .sum())
                 + " used";
     }
 
-    private void rights(boolean keywise) {
-        rights("source", facts.sources(), keywise ? Set.of("memory") : NeededRights.dispensable(), !keywise);
-        Set<String> dispensable = new HashSet<>(TO_KILL);
-        if (!selection.own().isNamed()) {
-            dispensable.add("watch");
+    private void checkPermissions(boolean keywise) {
+        checkPermissions(
+                "source", facts.sources(), keywise ? Set.of("memory") : RequiredCommands.optionalAtSource(), !keywise);
+        Set<String> optional = new HashSet<>(KILL_COMMANDS);
+        if (!selection.metadataKeys().isNamed()) {
+            optional.add("watch");
         }
-        rights("target", facts.targets(), dispensable, false);
-        facts.targets().forEach(this::commandsOfTarget);
+        checkPermissions("target", facts.targets(), optional, false);
+        facts.targets().forEach(this::checkTargetCommands);
     }
 
-    private void commandsOfTarget(ServerFacts server) {
-        ServerFacts.Rights rights = server.rights();
-        List<String> absent = BASIC.stream().filter(rights.absent()::contains).toList();
+    private void checkTargetCommands(ServerFacts server) {
+        ServerFacts.Permissions permissions = server.permissions();
+        List<String> absent =
+                BASIC_COMMANDS.stream().filter(permissions.absent()::contains).toList();
         if (!absent.isEmpty()) {
             fail(
                     server.address() + " of the target has no " + String.join(", ", absent)
                             + ", which every copy needs",
                     "Ask its provider for that, or choose another target");
         }
-        Predicate<String> isRefused =
-                name -> rights.lacking().contains(name) || rights.absent().contains(name);
-        List<String> toKill = TO_KILL.stream().filter(isRefused).toList();
-        if (toKill.isEmpty()) {
+        Predicate<String> isRefused = name ->
+                permissions.denied().contains(name) || permissions.absent().contains(name);
+        List<String> refusedKillCommands =
+                KILL_COMMANDS.stream().filter(isRefused).toList();
+        if (refusedKillCommands.isEmpty()) {
             return;
         }
-        String seen = "At " + server.address() + " of the target sync may not call " + String.join(", ", toKill);
+        String message =
+                "At " + server.address() + " of the target sync may not call " + String.join(", ", refusedKillCommands);
         if (isRefused.test("watch")) {
             warn(
-                    seen + ", nor watch: a write that arrives late on a lost connection can be applied twice",
-                    grant(toKill) + ", or +watch");
+                    message + ", nor watch: a write that arrives late on a lost connection can be applied twice",
+                    grantAdvice(refusedKillCommands) + ", or +watch");
         } else {
-            ok(seen + ", so it guards each transaction by WATCH, which costs the target more");
+            ok(message + ", so it guards each transaction by WATCH, which costs the target more");
         }
     }
 
     /**
-     * @param dispensable commands without which a copy can be made
+     * @param optional commands without which a copy can be made
      * @param repairs whether those serve to repair single keys
      */
-    private void rights(String side, List<ServerFacts> servers, Set<String> dispensable, boolean repairs) {
+    private void checkPermissions(String side, List<ServerFacts> servers, Set<String> optional, boolean repairs) {
         for (ServerFacts server : servers) {
-            ServerFacts.Rights rights = server.rights();
-            String user = rights.user() == null ? "its user" : "user '" + rights.user() + "'";
-            String place = "At " + server.address() + " of the " + side + " " + user + " may not call ";
-            List<String> lackingDispensable = new ArrayList<>(rights.lacking());
-            lackingDispensable.retainAll(dispensable);
-            List<String> lacking = new ArrayList<>(NeededRights.summary(rights.lacking()));
-            lacking.removeAll(dispensable);
-            if (repairs && !lackingDispensable.isEmpty()) {
+            ServerFacts.Permissions permissions = server.permissions();
+            String user = permissions.user() == null ? "its user" : "user '" + permissions.user() + "'";
+            String messagePrefix = "At " + server.address() + " of the " + side + " " + user + " may not call ";
+            List<String> deniedOptional = new ArrayList<>(permissions.denied());
+            deniedOptional.retainAll(optional);
+            List<String> denied = new ArrayList<>(RequiredCommands.summarize(permissions.denied()));
+            denied.removeAll(optional);
+            if (repairs && !deniedOptional.isEmpty()) {
                 warn(
-                        place + String.join(", ", lackingDispensable)
+                        messagePrefix + String.join(", ", deniedOptional)
                                 + ": a key that comes to differ cannot be read by itself, so sync makes a new full"
                                 + " copy instead",
-                        grant(lackingDispensable));
+                        grantAdvice(deniedOptional));
             }
-            if (rights.absent().contains("psync")) {
+            if (permissions.absent().contains("psync")) {
                 fail(
                         server.address() + " of the " + side + " has no PSYNC, as some managed services have none",
                         "If its provider has renamed the command, give the name with --psync-command");
             }
-            if (rights.keysLacking()) {
+            if (permissions.keysDenied()) {
                 fail(
                         "At " + server.address() + " of the " + side + " " + user + " may not use all keys",
                         "Grant them with ACL SETUSER: ~*");
             }
-            if (!lacking.isEmpty()) {
-                fail(place + String.join(", ", lacking), grant(lacking));
-            } else if (!rights.unknown().isEmpty()) {
+            if (!denied.isEmpty()) {
+                fail(messagePrefix + String.join(", ", denied), grantAdvice(denied));
+            } else if (!permissions.unknown().isEmpty()) {
                 unchecked(
                         "At " + server.address() + " of the " + side + " it could not be found out whether " + user
-                                + " may call " + String.join(", ", rights.unknown()),
+                                + " may call " + String.join(", ", permissions.unknown()),
                         "See docs/permissions.md, or, from Redis 7.0 on, grant +acl|dryrun and"
                                 + " +acl|whoami and ask again");
             }
         }
     }
 
-    private static String grant(List<String> commands) {
+    private static String grantAdvice(List<String> commands) {
         return "Grant it with ACL SETUSER: "
                 + commands.stream().map(name -> "+" + name).collect(Collectors.joining(" "));
     }
 
-    private void modules() {
+    private void checkModules() {
         Set<String> atTarget = new TreeSet<>();
         facts.targets().forEach(server -> atTarget.addAll(server.modules()));
         Set<String> missing = new TreeSet<>();
@@ -230,7 +236,7 @@ final class PreflightChecks {
         }
     }
 
-    private void indexes() {
+    private void checkIndexes() {
         Set<String> missing = new TreeSet<>();
         for (ServerFacts server : facts.sources()) {
             if (server.indexes() != null) {
@@ -254,7 +260,7 @@ final class PreflightChecks {
         }
     }
 
-    private void formats() {
+    private void checkFormats() {
         ServerFacts from = facts.sources().get(0);
         ServerFacts to = facts.targets().get(0);
         RdbFormat source = from.format();
@@ -268,13 +274,13 @@ final class PreflightChecks {
                             + " cannot read, and names it");
             return;
         }
-        List<String> refusals = RestoreStamp.refusals(source, target).stream()
-                .map(stamp -> stamp.as().toString())
+        List<String> refusals = RestoreEncoding.refusals(source, target).stream()
+                .map(stamp -> stamp.targetType().toString())
                 .collect(Collectors.toCollection(ArrayList::new));
-        if (source.knows(RdbFormat.REDIS_8_6) && !target.knows(RdbFormat.REDIS_8_6)) {
+        if (source.supports(RdbFormat.REDIS_8_6) && !target.supports(RdbFormat.REDIS_8_6)) {
             refusals.add("a stream whose producers use IDMP");
         }
-        if (source.knows(RdbFormat.REDIS_8_8) && !target.knows(RdbFormat.REDIS_8_8)) {
+        if (source.supports(RdbFormat.REDIS_8_8) && !target.supports(RdbFormat.REDIS_8_8)) {
             refusals.add("a stream with entries that XNACK gave back");
         }
         if (refusals.isEmpty()) {
@@ -289,57 +295,59 @@ final class PreflightChecks {
         }
     }
 
-    private void databases() {
+    private void checkDatabases() {
         Set<Integer> used = new TreeSet<>();
-        facts.sources().forEach(server -> used.addAll(server.keys().keySet()));
+        facts.sources().forEach(server -> used.addAll(server.keysByDatabase().keySet()));
         used.removeIf(database -> !selection.hasSourceDatabase(database));
-        long available = facts.sharded() ? 1 : facts.targets().get(0).setting("databases", 16);
-        used.removeIf(database -> selection.map().database(database) < available);
+        long available = facts.isTargetSharded() ? 1 : facts.targets().get(0).setting("databases", 16);
+        used.removeIf(database -> selection.mapping().targetDatabase(database) < available);
         if (used.isEmpty()) {
             return;
         }
-        String what = "The source has keys in database "
+        String message = "The source has keys in database "
                 + used.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", and "
-                + (facts.sharded() ? "a Redis Cluster has database 0 only" : "the target has " + available);
-        String advice = facts.sharded()
+                + (facts.isTargetSharded() ? "a Redis Cluster has database 0 only" : "the target has " + available);
+        String advice = facts.isTargetSharded()
                 ? "Choose database 0 (--databases 0), map the others to it (--map-database), or copy to a target that is no cluster"
                 : "Set databases in the target's configuration to more, or choose some (--databases)";
-        if (selection.keys().isAll()) {
-            fail(what, advice);
+        if (selection.filter().isAll()) {
+            fail(message, advice);
         } else {
-            unchecked(what + ". The copy stops if one of them is chosen", advice);
+            unchecked(message + ". The copy stops if one of them is chosen", advice);
         }
     }
 
-    private void sourceBuffers() {
-        long rate = facts.writtenPerSecond();
+    private void checkSourceBuffers() {
+        long bytesPerSecond = facts.writeBytesPerSecond();
         for (ServerFacts server : facts.sources()) {
             long backlog = server.number("repl_backlog_size");
-            long shareOfRate = rate / facts.sources().size();
-            if (rate > 0 && backlog / Math.max(1, shareOfRate) < SHORT_BACKLOG_SECONDS) {
+            long shardBytesPerSecond = bytesPerSecond / facts.sources().size();
+            if (bytesPerSecond > 0 && backlog / Math.max(1, shardBytesPerSecond) < SHORT_BACKLOG_SECONDS) {
                 warn(
-                        server.address() + " writes about " + mib(shareOfRate) + "/s, and its backlog of "
+                        server.address() + " writes about " + mib(shardBytesPerSecond) + "/s, and its backlog of "
                                 + mib(backlog)
-                                + " holds that of " + backlog / Math.max(1, shareOfRate)
+                                + " holds that of " + backlog / Math.max(1, shardBytesPerSecond)
                                 + " s: after a longer interruption sync needs a new full copy",
-                        "Set repl-backlog-size to at least " + mib(shareOfRate * SHORT_BACKLOG_SECONDS));
+                        "Set repl-backlog-size to at least " + mib(shardBytesPerSecond * SHORT_BACKLOG_SECONDS));
             }
-            long limit = replicaLimit(server);
-            long meanwhile = shareOfRate * (server.number("used_memory_dataset") / SNAPSHOT_PER_SECOND + 1);
-            if (limit > 0 && meanwhile > limit) {
+            long limit = replicaBufferLimitBytes(server);
+            long bytesDuringSnapshot =
+                    shardBytesPerSecond * (server.number("used_memory_dataset") / SNAPSHOT_BYTES_PER_SECOND + 1);
+            if (limit > 0 && bytesDuringSnapshot > limit) {
                 warn(
-                        server.address() + " may write " + mib(meanwhile) + " while it makes its snapshot, and ends the"
-                                + " connection at " + mib(limit) + " (client-output-buffer-limit replica)",
+                        server.address() + " may write " + mib(bytesDuringSnapshot)
+                                + " while it makes its snapshot, and ends the" + " connection at " + mib(limit)
+                                + " (client-output-buffer-limit replica)",
                         "Set it to more, or to 0, while the full copy is made");
             }
         }
-        if (rate >= 0) {
-            ok("The source writes about " + mib(rate) + "/s at the moment");
+        if (bytesPerSecond >= 0) {
+            ok("The source writes about " + mib(bytesPerSecond) + "/s at the moment");
         }
     }
 
     /** The hard limit; 0 if there is none, or the server does not report it. */
-    private static long replicaLimit(ServerFacts server) {
+    private static long replicaBufferLimitBytes(ServerFacts server) {
         String[] words =
                 server.config().getOrDefault("client-output-buffer-limit", "").split(" ", -1);
         for (int i = 0; i + 1 < words.length; i++) {
@@ -350,46 +358,48 @@ final class PreflightChecks {
         return 0;
     }
 
-    private void targetState() {
-        if (facts.owner() != null) {
-            fail("Another process copies to this target: " + facts.owner(), "Stop that one first");
+    private void checkTargetState() {
+        if (facts.leaseHolder() != null) {
+            fail("Another process copies to this target: " + facts.leaseHolder(), "Stop that one first");
         }
-        long targetKeys = keys(facts.targets(), selection::hasDatabase)
-                - facts.storedCopy().ownKeys();
-        boolean someOnly = !selection.keys().isAll()
-                || selection.map().renames()
-                || selection.own().isNamed();
+        long targetKeys = countKeys(facts.targets(), selection::hasDatabase)
+                - facts.storedCopy().metadataKeyCount();
+        boolean isPartialCopy = !selection.filter().isAll()
+                || selection.mapping().renamesKeys()
+                || selection.metadataKeys().isNamed();
         if (facts.storedCopy().exists()) {
-            Finding objection = SelectionCheck.objection(facts.storedCopy().selection(), selection);
-            if (objection == null) {
+            Finding conflict = SelectionCheck.findConflict(facts.storedCopy().selection(), selection);
+            if (conflict == null) {
                 ok("The target holds this copy already, and sync continues it");
             } else {
-                findings.add(objection);
+                findings.add(conflict);
             }
         } else if (targetKeys > 0) {
             switch (existing) {
                 case REPLACE ->
                     warn(
-                            "The target has " + number(targetKeys) + " keys: those "
-                                    + (someOnly ? "of the chosen ones " : "") + "that the source does not have will be"
+                            "The target has " + formatNumber(targetKeys) + " keys: those "
+                                    + (isPartialCopy ? "of the chosen ones " : "")
+                                    + "that the source does not have will be"
                                     + " removed",
                             "If they are needed, choose another target");
                 case FAIL -> {
-                    String what = "The target has " + number(targetKeys) + " keys (--existing fail)";
+                    String message = "The target has " + formatNumber(targetKeys) + " keys (--existing fail)";
                     String advice = selection.isAll()
                             ? "Empty it, or choose --existing replace or wipe"
                             : "Choose --existing replace, which touches only the chosen keys";
-                    if (someOnly) {
+                    if (isPartialCopy) {
                         unchecked(
-                                what, "If some of the chosen ones are among them, the copy does not begin. " + advice);
+                                message,
+                                "If some of the chosen ones are among them, the copy does not begin. " + advice);
                     } else {
-                        fail(what, advice);
+                        fail(message, advice);
                     }
                 }
                 case WIPE ->
                     warn(
-                            "The target has " + number(targetKeys) + " keys, and "
-                                    + (selection.own().isNamed()
+                            "The target has " + formatNumber(targetKeys) + " keys, and "
+                                    + (selection.metadataKeys().isNamed()
                                             ? "the chosen ones will be removed"
                                             : selection.isAll()
                                                     ? "will be emptied"
@@ -401,12 +411,12 @@ final class PreflightChecks {
         }
     }
 
-    private void targetWrites() {
+    private void checkTargetWritable() {
         for (ServerFacts server : facts.targets()) {
-            long wanted = server.setting("min-replicas-to-write", 0);
-            if (wanted > server.number("connected_slaves")) {
+            long minReplicas = server.setting("min-replicas-to-write", 0);
+            if (minReplicas > server.number("connected_slaves")) {
                 fail(
-                        server.address() + " takes writes only with " + wanted
+                        server.address() + " takes writes only with " + minReplicas
                                 + " replicas (min-replicas-to-write), and has "
                                 + server.number("connected_slaves"),
                         "Give it its replicas, or set it to less");
@@ -426,18 +436,18 @@ final class PreflightChecks {
                         "");
             }
             for (String limit : List.of("proto-max-bulk-len", "client-query-buffer-limit")) {
-                long bytes = server.setting(limit, USUAL_BULK);
-                if (bytes < USUAL_BULK) {
+                long bytes = server.setting(limit, DEFAULT_MAX_BULK_BYTES);
+                if (bytes < DEFAULT_MAX_BULK_BYTES) {
                     warn(
                             server.address() + " takes values of up to " + mib(bytes) + " (" + limit
                                     + "). The copy builds a larger collection by commands, and stops at a larger string",
-                            "Set it to " + USUAL_BULK + " or more, as it usually is");
+                            "Set it to " + DEFAULT_MAX_BULK_BYTES + " or more, as it usually is");
                 }
             }
         }
     }
 
-    private void eviction() {
+    private void checkEviction() {
         for (ServerFacts server : facts.targets()) {
             if (server.mayEvict()) {
                 fail(
@@ -449,35 +459,36 @@ final class PreflightChecks {
         }
     }
 
-    private void memory() {
+    private void checkMemory() {
         if (facts.targets().stream().anyMatch(server -> server.number("maxmemory") == 0)) {
             return;
         }
-        long room = facts.sumAtTarget("maxmemory");
-        long data = facts.sumAtSource("used_memory_dataset");
-        if (data > room && selection.isAll()) {
+        long capacityBytes = facts.sumAtTarget("maxmemory");
+        long dataBytes = facts.sumAtSource("used_memory_dataset");
+        if (dataBytes > capacityBytes && selection.isAll()) {
             fail(
-                    "The data of the source takes " + mib(data) + ", and the target may take " + mib(room)
+                    "The data of the source takes " + mib(dataBytes) + ", and the target may take " + mib(capacityBytes)
                             + " (maxmemory)",
                     "Set maxmemory to more, or add shards");
-        } else if (facts.sumAtSource("used_memory") > room) {
+        } else if (facts.sumAtSource("used_memory") > capacityBytes) {
             warn(
                     "The source uses " + mib(facts.sumAtSource("used_memory")) + ", and the target may take "
-                            + mib(room) + " (maxmemory)",
+                            + mib(capacityBytes) + " (maxmemory)",
                     "Watch it, or set maxmemory to more. A copy waits when the memory is used up");
         }
     }
 
-    private void clocks() {
+    private void checkClocks() {
         for (ServerFacts from : facts.sources()) {
             for (ServerFacts to : facts.targets()) {
-                long ahead = to.aheadMillis() - from.aheadMillis();
-                if (Math.abs(ahead) > CLOCK_MILLIS) {
+                long skewMillis = to.clockSkewMillis() - from.clockSkewMillis();
+                if (Math.abs(skewMillis) > MAX_CLOCK_SKEW_MILLIS) {
                     warn(
-                            "The clock of " + to.address() + " of the target is " + number(Math.abs(ahead)) + " ms "
-                                    + (ahead > 0 ? "ahead of" : "behind") + " that of " + from.address()
+                            "The clock of " + to.address() + " of the target is " + formatNumber(Math.abs(skewMillis))
+                                    + " ms "
+                                    + (skewMillis > 0 ? "ahead of" : "behind") + " that of " + from.address()
                                     + " of the source: keys expire there "
-                                    + (ahead > 0 ? "too soon" : "too late"),
+                                    + (skewMillis > 0 ? "too soon" : "too late"),
                             "Set the clocks by NTP");
                 }
             }

@@ -5,20 +5,20 @@ import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.Way;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.KeyMap;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.sink.CopyOptions;
-import dev.lockstep.sync.internal.sink.CopyRecord;
-import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.KeyMapping;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.sync.internal.sink.CutOverMark;
 import dev.lockstep.sync.internal.source.KeyConflicts;
-import dev.lockstep.sync.internal.source.PsyncOffer;
+import dev.lockstep.sync.internal.source.PsyncSupport;
 import dev.lockstep.sync.internal.source.SourceChecks;
-import dev.lockstep.sync.internal.failure.ErrorReplyException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -33,8 +33,8 @@ import org.slf4j.LoggerFactory;
 
 /** The checks before every copy. They change nothing, and {@link DryRun} makes each of them too. Confined to one thread. */
 public final class PreflightRun {
-    /* A check that could not be made has not passed, so it waits for the server. The source is awaited whatever hinders it, as a
-     * running copy does. A target that does not say that it is at work ends the start, which may be tried again. */
+    /* A check that could not be run has not passed, so it is retried. It waits for the source whatever the cause, as a running copy does.
+     * It waits for the target only while that replies LOADING or BUSY; otherwise the start fails, and may be tried again. */
 
     private static final Logger LOG = LoggerFactory.getLogger(PreflightRun.class);
 
@@ -43,7 +43,7 @@ public final class PreflightRun {
     private final ServerAccess target;
     private final Set<Finding> logged = new HashSet<>();
 
-    /** The primaries of both sides, as {@link #offer} and {@link #require} have found them. */
+    /** The primaries of both sides, as {@link #awaitPsyncSupport} and {@link #requireCopyPossible} have found them. */
     private List<ServerFacts> sources = List.of();
 
     private List<ServerFacts> targets = List.of();
@@ -54,78 +54,82 @@ public final class PreflightRun {
         this.target = target;
     }
 
-    /** Waits for the source, and asks whether it replicates. It also waits for that answer if it chooses the way. */
-    public PsyncOffer offer() throws InterruptedException {
-        return atSource(() -> {
-            sources = source.askEach(source.primaries(), Readiness::facts);
-            PsyncOffer offer = offerNow();
-            if (offer.verdict() == PsyncOffer.Verdict.NOT_READY && options.way == Way.AUTO) {
-                throw new RetryLaterException(offer.why() + ". If that stays, choose the way with --way");
+    /**
+     * Waits for the source, and probes whether it allows PSYNC. If the copy method is chosen automatically, it also waits until the source
+     * is ready to answer that.
+     */
+    public PsyncSupport awaitPsyncSupport() throws InterruptedException {
+        return retryAtSource(() -> {
+            sources = source.queryEach(source.primaries(), Readiness::readFacts);
+            PsyncSupport psyncSupport = probePsync();
+            if (psyncSupport.verdict() == PsyncSupport.Verdict.NOT_READY && options.way == Way.AUTO) {
+                throw new RetryLaterException(psyncSupport.reason() + ". If that stays, choose the way with --way");
             }
-            return offer;
+            return psyncSupport;
         });
     }
 
-    PsyncOffer offerNow() throws InterruptedException {
+    PsyncSupport probePsync() throws InterruptedException {
         if (options.way == Way.KEY_BY_KEY) {
-            return new PsyncOffer(PsyncOffer.Verdict.UNKNOWN, "it was not asked");
+            return new PsyncSupport(PsyncSupport.Verdict.UNKNOWN, "it was not asked");
         }
-        return PsyncOffer.of(source, source.shardsWithSlots(), options.psync);
+        return PsyncSupport.probe(source, source.shardsWithSlots(), options.psyncName);
     }
 
     /** @param storedRecord the target's record of a copy from this source */
-    public CopyWay way(PsyncOffer offer, CopyRecord storedRecord) {
-        return CopyWay.of(options.way, offer, options.psync.isRenamed(), storedRecord.shards());
+    public CopyMethod chooseMethod(PsyncSupport psyncSupport, CopyRecord storedRecord) {
+        return CopyMethod.of(options.way, psyncSupport, options.psyncName.isRenamed(), storedRecord.shards());
     }
 
-    private OwnKeys own() {
-        return options.selection.own();
+    private MetadataKeys metadataKeys() {
+        return options.selection.metadataKeys();
     }
 
     /** @throws SyncException if the copy, or the cut-over that is to end it, would certainly fail */
-    public void require(PsyncOffer offer) throws InterruptedException {
-        List<Finding> unserved = TargetTrials.slots(target);
+    public void requireCopyPossible(PsyncSupport psyncSupport) throws InterruptedException {
+        List<Finding> unserved = TargetProbes.checkAllSlotsServed(target);
         if (!unserved.isEmpty()) { // a cluster that is being set up gets its slots soon, so a later start may succeed
             throw new SyncException(
                     unserved.get(0).toString(),
                     new RetryLaterException(unserved.get(0).seen()));
         }
-        targets = atTarget(() -> target.askEach(target.primaries(), server -> Readiness.facts(server, "databases")));
-        checkApart();
-        CopyWay way = way(offer, CopyRecord.NOTHING);
-        Finding obstacle = way.obstacle(own());
-        refuse(obstacle == null ? List.of() : List.of(obstacle));
-        refuse(PreflightChecks.fatal(
-                new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NOTHING, null, -1),
+        targets = retryAtTarget(
+                () -> target.queryEach(target.primaries(), server -> Readiness.readFacts(server, "databases")));
+        requireDistinctDeployments();
+        CopyMethod method = chooseMethod(psyncSupport, CopyRecord.EMPTY);
+        Finding blocker = method.blockingFinding(metadataKeys());
+        throwOrWarn(blocker == null ? List.of() : List.of(blocker));
+        throwOrWarn(PreflightChecks.fatal(
+                new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NONE, null, -1),
                 options.selection));
-        refuse(atTarget(() -> ofWayAndEnd(way, sources)));
+        throwOrWarn(retryAtTarget(() -> checkMethodAndCutOver(method, sources)));
     }
 
-    /** What this way of copying needs, and the cut-over if one is to end the copy. */
-    List<Finding> ofWayAndEnd(CopyWay way, List<ServerFacts> primaries)
+    /** Checks what this copy method needs, and what the cut-over (the final switch to the target) needs if one is planned. */
+    List<Finding> checkMethodAndCutOver(CopyMethod method, List<ServerFacts> primaries)
             throws RetryLaterException, InterruptedException {
         List<Finding> findings = new ArrayList<>();
-        if (!way.isKeywise()) {
-            primaries.forEach(server ->
-                    SourceChecks.memory(server, options.ignoresSourceMemory).ifPresent(findings::add));
-            findings.addAll(TargetTrials.hiddenCluster(target, own()));
+        if (!method.isKeywise()) {
+            primaries.forEach(server -> SourceChecks.checkMemory(server, options.ignoresSourceMemory)
+                    .ifPresent(findings::add));
+            findings.addAll(TargetProbes.checkHiddenCluster(target, metadataKeys()));
         }
         if (options.endsByCutOver) {
-            findings.addAll(new CutOverChecks(source, target, options).all());
+            findings.addAll(new CutOverChecks(source, target, options).checkAll());
         }
         return findings;
     }
 
-    static void requireNoObstacle(List<Finding> findings) {
-        List<Finding> obstacles = new Preflight(findings).obstacles();
-        if (!obstacles.isEmpty()) {
-            throw new SyncException(obstacles.get(0).toString());
+    static void throwIfBlocking(List<Finding> findings) {
+        List<Finding> blockers = new Preflight(findings).obstacles();
+        if (!blockers.isEmpty()) {
+            throw new SyncException(blockers.get(0).toString());
         }
     }
 
-    /** Throws the first obstacle. If there is none, it logs each warning that is new. */
-    private void refuse(List<Finding> findings) {
-        requireNoObstacle(findings);
+    /** Throws the first blocking finding. If there is none, logs each new warning. */
+    private void throwOrWarn(List<Finding> findings) {
+        throwIfBlocking(findings);
         for (Finding finding : findings) {
             if (finding.weight() == Weight.WARNING && logged.add(finding)) {
                 LOG.warn("{}", finding);
@@ -133,32 +137,32 @@ public final class PreflightRun {
         }
     }
 
-    private static <T> T atSource(Waiting.Check<T> check) throws InterruptedException {
-        return awaited(check, Waiting.UNLESS_LOCKED_OUT);
+    private static <T> T retryAtSource(CheckRetrier.Check<T> check) throws InterruptedException {
+        return retry(check, CheckRetrier.UNLESS_AUTH_FAILED);
     }
 
-    private static <T> T atTarget(Waiting.Check<T> check) throws InterruptedException {
-        return awaited(check, Waiting.WHILE_AT_WORK);
+    private static <T> T retryAtTarget(CheckRetrier.Check<T> check) throws InterruptedException {
+        return retry(check, CheckRetrier.WHILE_LOADING_OR_BUSY);
     }
 
-    private static <T> T awaited(Waiting.Check<T> check, Predicate<RetryLaterException> isWorthIt)
+    private static <T> T retry(CheckRetrier.Check<T> check, Predicate<RetryLaterException> isRetryable)
             throws InterruptedException {
         try {
-            return Waiting.until(check, isWorthIt);
+            return CheckRetrier.retry(check, isRetryable);
         } catch (RetryLaterException e) {
             throw new SyncException("A check before the copy failed: " + e.getMessage() + ". Start again", e);
         }
     }
 
-    /** A deployment that is copied into itself would never be in step: each write would come back in the source's stream. */
-    void checkApart() {
-        Set<@Nullable String> processes = new HashSet<>();
+    /** A deployment that is copied into itself would never catch up: each write would come back in the source's stream. */
+    void requireDistinctDeployments() {
+        Set<@Nullable String> sourceRunIds = new HashSet<>();
         for (Shard shard : source.shards()) {
-            shard.nodes().forEach(node -> processes.add(node.runId()));
+            shard.nodes().forEach(node -> sourceRunIds.add(node.runId()));
         }
         for (Shard shard : target.shards()) {
             Node primary = shard.primary();
-            if (primary != null && primary.runId() != null && processes.contains(primary.runId())) {
+            if (primary != null && primary.runId() != null && sourceRunIds.contains(primary.runId())) {
                 throw new SyncException("The server " + primary.address()
                         + " of the target belongs to the source too; expected two deployments. Check both URIs");
             }
@@ -166,17 +170,17 @@ public final class PreflightRun {
     }
 
     /** @throws SyncException if a mapping would turn two keys of the source into one */
-    public void checkMapping(PsyncOffer offer) throws InterruptedException {
-        refuse(atSource(() -> mapping(way(offer, CopyRecord.NOTHING))));
+    public void checkMapping(PsyncSupport psyncSupport) throws InterruptedException {
+        throwOrWarn(retryAtSource(() -> findMappingConflicts(chooseMethod(psyncSupport, CopyRecord.EMPTY))));
     }
 
     /** Finds the keys of the source that a mapping would turn into one. */
-    List<Finding> mapping(CopyWay way) throws RetryLaterException, InterruptedException {
-        Selection selection = options.selection;
-        if (selection.map().isNone()) {
+    List<Finding> findMappingConflicts(CopyMethod method) throws RetryLaterException, InterruptedException {
+        KeySelection selection = options.selection;
+        if (selection.mapping().isIdentity()) {
             return List.of();
         }
-        if (way.isKeywise() && selection.merges()) {
+        if (method.isKeywise() && selection.mergesDatabases()) {
             return List.of(new Finding(
                     Weight.FAILS,
                     "Several databases become one, which needs PSYNC, and this copy is made key by key",
@@ -186,7 +190,8 @@ public final class PreflightRun {
             try (ServerConnection probe = source.probe(node)) {
                 String conflicts = KeyConflicts.find(probe, selection);
                 if (conflicts != null) {
-                    return List.of(new Finding(Weight.FAILS, "Keys cannot be mapped: " + conflicts, KeyMap.ADVICE));
+                    return List.of(new Finding(
+                            Weight.FAILS, "Keys cannot be mapped: " + conflicts, KeyMapping.CONFLICT_ADVICE));
                 }
             }
         }
@@ -194,29 +199,31 @@ public final class PreflightRun {
     }
 
     /** Finds that a cut-over has handed the target to the application. */
-    List<Finding> cutOverMarks() throws RetryLaterException, InterruptedException {
+    List<Finding> checkCutOverMarks() throws RetryLaterException, InterruptedException {
         try (ServerConnection probe = target.probe(target.primaries().get(0))) {
-            String objection = CutOverMark.objection(CutOverMark.read(probe), options);
-            return objection == null ? List.of() : List.of(new Finding(Weight.FAILS, objection, ""));
+            String rejection = CutOverMark.rejectionReason(CutOverMark.read(probe), options);
+            return rejection == null ? List.of() : List.of(new Finding(Weight.FAILS, rejection, ""));
         } catch (ErrorReplyException e) {
             return List.of(new Finding(Weight.FAILS, String.valueOf(e.getMessage()), ""));
         }
     }
 
     /**
-     * Refuses a source that is itself a copy of the target, and a target in which another copy or a cut-over is in the way. Call {@link #require}
+     * Refuses a source that is itself a copy of the target, and a target in which another copy or a cut-over is in the way. Call {@link #requireCopyPossible}
      * first.
      *
      * @return the source
      */
-    public KnownDeployment checkOtherCopies() throws InterruptedException {
-        KnownDeployment sourceSide = atSource(() -> KnownDeployment.read(source, sources, OwnKeys.UNNAMED));
-        KnownDeployment targetSide = atTarget(() -> KnownDeployment.read(target, targets, own()));
-        refuse(atTarget(this::cutOverMarks));
-        refuse(sourceSide.besideOthers(targetSide, options.selection));
+    public InspectedDeployment checkOtherCopies() throws InterruptedException {
+        InspectedDeployment sourceSide =
+                retryAtSource(() -> InspectedDeployment.read(source, sources, MetadataKeys.UNNAMED));
+        InspectedDeployment targetSide = retryAtTarget(() -> InspectedDeployment.read(target, targets, metadataKeys()));
+        throwOrWarn(retryAtTarget(this::checkCutOverMarks));
+        throwOrWarn(sourceSide.checkOtherCopies(targetSide, options.selection));
         if (options.way == Way.KEY_BY_KEY && sourceSide.isSourceOf(targetSide.storedRecord())) {
-            Finding obstacle = way(offerNow(), targetSide.storedRecord()).obstacle(own());
-            refuse(obstacle == null ? List.of() : List.of(obstacle));
+            Finding blocker =
+                    chooseMethod(probePsync(), targetSide.storedRecord()).blockingFinding(metadataKeys());
+            throwOrWarn(blocker == null ? List.of() : List.of(blocker));
         }
         return sourceSide;
     }

@@ -9,7 +9,7 @@ import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import java.time.Duration;
 
-/** Tells a proxy that passes on only commands for data from a server that cannot be reached, or that wants TLS. */
+/** Distinguishes a proxy that forwards only data commands from a server that is unreachable or requires TLS. */
 final class ProxyCheck {
 
     /** The user has waited for the whole timeout already. */
@@ -18,10 +18,10 @@ final class ProxyCheck {
     private ProxyCheck() {}
 
     /**
-     * Connects as the client does, which gets along with such a proxy.
+     * Connects as the Lockstep client does, which works through such a proxy.
      *
      * @param failure of the attempt to connect as a copy does
-     * @throws SyncException if that works
+     * @throws SyncException if that succeeds
      */
     static void refuseIfProxy(Deployment deployment, NetworkThreads threads, String side, TopologyException failure) {
         if (deployment.mode() != Deployment.Mode.STANDALONE
@@ -29,8 +29,8 @@ final class ProxyCheck {
                 || failure.causes().stream().anyMatch(ProblemCause::isOutOfReach)) {
             return;
         }
-        Deployment brief = deployment.toBuilder().timeout(TIMEOUT).build();
-        try (TopologyWatcher watcher = TopologyWatcher.openLater(brief, threads.resources())) {
+        Deployment withShortTimeout = deployment.toBuilder().timeout(TIMEOUT).build();
+        try (TopologyWatcher watcher = TopologyWatcher.openLater(withShortTimeout, threads.resources())) {
             watcher.awaitPrimary();
             Node primary = watcher.current().shards().get(0).primary();
             if (primary != null && primary.info() == null) {

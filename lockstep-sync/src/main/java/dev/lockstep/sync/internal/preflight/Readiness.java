@@ -1,30 +1,34 @@
 package dev.lockstep.sync.internal.preflight;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.CommandTrial;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.CommandProbe;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
 
-/** Keeps a check from taking "not now" for an answer. */
+/**
+ * Sends the commands of a preflight check, and turns transient errors such as LOADING into a {@link RetryLaterException}, so that the check
+ * does not mistake them for a refusal.
+ */
 final class Readiness {
 
     private Readiness() {}
 
     /**
-     * The reply, which may be a refusal.
+     * Returns the reply, which may be a permanent error.
      *
-     * @throws RetryLaterException if it is an error that passes
+     * @throws RetryLaterException if it is a transient error
      */
-    static Reply ask(ServerConnection server, CommandWords command) throws RetryLaterException, InterruptedException {
-        return answer(server.askOrError(command), server, command);
+    static Reply call(ServerConnection server, RespCommand command) throws RetryLaterException, InterruptedException {
+        return throwIfTransient(server.callOrError(command), server, command);
     }
 
-    /** As {@link #ask}, for a reply that has arrived. */
-    static Reply answer(Reply reply, ServerConnection server, CommandWords command) throws RetryLaterException {
-        if (reply instanceof Reply.Failure failure && CommandTrial.passes(failure)) {
+    /** As {@link #call}, for a reply that has arrived. */
+    static Reply throwIfTransient(Reply reply, ServerConnection server, RespCommand command)
+            throws RetryLaterException {
+        if (reply instanceof Reply.Failure failure && CommandProbe.isTransient(failure)) {
             throw new RetryLaterException(
                     server.node() + " answered " + command.name() + " with: " + failure.text(), failure.code());
         }
@@ -32,11 +36,11 @@ final class Readiness {
     }
 
     /** As {@link ServerConnection#facts}, but only of a server that has its data and runs commands. */
-    static ServerFacts facts(ServerConnection server, String... settings)
+    static ServerFacts readFacts(ServerConnection server, String... settings)
             throws RetryLaterException, InterruptedException {
         ServerFacts facts = server.facts(settings);
         if (facts.info().text().isEmpty()) {
-            facts = ServerFacts.of(server.node(), ask(server, CommandWords.of("INFO")), facts.config());
+            facts = ServerFacts.of(server.node(), call(server, RespCommand.of("INFO")), facts.config());
         }
         if (facts.number("loading") == 1) {
             throw new RetryLaterException(server.node() + " is loading its data", ErrorCode.LOADING);

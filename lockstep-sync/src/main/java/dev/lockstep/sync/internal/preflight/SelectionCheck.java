@@ -2,12 +2,13 @@ package dev.lockstep.sync.internal.preflight;
 
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a copy may resume with another selection. A selection cannot grow, since the target has only the keys selected so far.
+ * Decides whether a copy may resume with a different selection of databases and key patterns. A selection cannot grow, since the target has
+ * only the keys selected so far.
  */
 public final class SelectionCheck {
 
@@ -18,19 +19,19 @@ public final class SelectionCheck {
      *
      * @param recorded null if the target has recorded none
      */
-    public static @Nullable Finding objection(@Nullable String recorded, Selection now) {
+    public static @Nullable Finding findConflict(@Nullable String recorded, KeySelection requested) {
         try {
-            if (now.onlyExcludesMoreThan(CopyRecord.parseSelection(recorded))) {
+            if (requested.onlyExcludesMoreThan(CopyRecord.parseSelection(recorded))) {
                 return null;
             }
         } catch (IllegalArgumentException | IndexOutOfBoundsException unreadable) {
-            // The objection shows the recorded text.
+            // The finding shows the recorded text.
         }
         return new Finding(
                 Weight.FAILS,
-                "The target holds a copy of " + (recorded == null ? Selection.ALL : recorded) + ", and now that of "
-                        + now + " was asked for; expected the same, or more patterns of --exclude",
+                "The target holds a copy of " + (recorded == null ? KeySelection.ALL : recorded) + ", and now that of "
+                        + requested + " was asked for; expected the same, or more patterns of --exclude",
                 "Start with the same databases and patterns, or delete the keys of the target that begin with "
-                        + now.own().prefix() + " for a new full copy");
+                        + requested.metadataKeys().prefix() + " for a new full copy");
     }
 }

@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.preflight;
 
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.source.Sentinels;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.source.Sentinels;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
@@ -20,7 +20,7 @@ final class SentinelTimeoutCheck {
      * A sentinel that is down is ignored, since it cannot vote. One that refuses the question fails the check. */
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelTimeoutCheck.class);
-    private static final long LEAST_MILLIS = 15_000;
+    private static final long MIN_DOWN_AFTER_MILLIS = 15_000;
     private static final Set<ErrorCode> DENIED = Set.of(ErrorCode.NOAUTH, ErrorCode.WRONGPASS, ErrorCode.NOPERM);
 
     private SentinelTimeoutCheck() {}
@@ -37,16 +37,17 @@ final class SentinelTimeoutCheck {
         String name = String.valueOf(source.deployment().primaryName());
         boolean anyAnswered = false;
         try (Sentinels sentinels = new Sentinels()) {
-            sentinels.connect(source, SentinelTimeoutCheck::notAsked);
+            sentinels.connect(source, SentinelTimeoutCheck::onQueryFailed);
             for (Sentinels.Sentinel sentinel : sentinels.all()) {
-                String millis =
+                String downAfterMillis =
                         sentinel.master().field("down-after-milliseconds").string();
-                anyAnswered |= millis != null;
-                if (millis != null && Long.parseLong(millis) < LEAST_MILLIS) {
+                anyAnswered |= downAfterMillis != null;
+                if (downAfterMillis != null && Long.parseLong(downAfterMillis) < MIN_DOWN_AFTER_MILLIS) {
                     throw new OperatorNeededException(
                             "Sentinel " + sentinel.connection().node()
                                     + " would replace a primary whose writes are paused, since it takes"
-                                    + " one for dead after " + millis + " ms; expected at least " + LEAST_MILLIS
+                                    + " one for dead after " + downAfterMillis + " ms; expected at least "
+                                    + MIN_DOWN_AFTER_MILLIS
                                     + ". Set it on each sentinel first, and back later: SENTINEL SET " + name
                                     + " down-after-milliseconds 30000. Or stop the writers yourself, with lockstep cut-over --no-pause");
                 }
@@ -60,14 +61,14 @@ final class SentinelTimeoutCheck {
         }
     }
 
-    private static void notAsked(NodeAddress sentinel, RetryLaterException why) {
-        if (DENIED.contains(why.code())) {
+    private static void onQueryFailed(NodeAddress sentinel, RetryLaterException cause) {
+        if (DENIED.contains(cause.code())) {
             throw new OperatorNeededException("Sentinel " + sentinel
                     + " does not report after how long it would replace a primary whose writes are"
-                    + " paused: " + why.getMessage()
+                    + " paused: " + cause.getMessage()
                     + ". Give the source's URI the user and password of the sentinels, and grant that user"
                     + " +sentinel|master and +sentinel|sentinels");
         }
-        LOG.warn("Sentinel {} was not asked for its down-after-milliseconds: {}", sentinel, why.getMessage());
+        LOG.warn("Sentinel {} was not asked for its down-after-milliseconds: {}", sentinel, cause.getMessage());
     }
 }

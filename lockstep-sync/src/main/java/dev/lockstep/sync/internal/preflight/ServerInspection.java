@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.preflight;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.ArrayList;
@@ -16,7 +16,10 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Asks one server for all facts that a preflight needs. Confined to one thread. */
+/**
+ * Queries one server for everything that the checks before a copy need: INFO, settings, RDB format, clock skew and permissions. Confined to
+ * one thread.
+ */
 final class ServerInspection {
 
     /** Commands that a transaction executes instead of queuing, so only {@code ACL DRYRUN} can try them. */
@@ -31,40 +34,40 @@ final class ServerInspection {
 
     /**
      * @param needed the commands that a copy sends to this server
-     * @param clock milliseconds since 1970
+     * @param wallClockMillis milliseconds since 1970
      */
-    ServerFacts facts(List<CommandWords> needed, LongSupplier clock, String... settings)
+    ServerFacts facts(List<RespCommand> needed, LongSupplier wallClockMillis, String... settings)
             throws RetryLaterException, InterruptedException {
-        ServerFacts brief = Readiness.facts(server, settings);
-        long before = clock.getAsLong();
-        long time = ExpiryTimes.millis(server.askOrError("TIME"));
-        long middle = before + (clock.getAsLong() - before) / 2;
+        ServerFacts basic = Readiness.readFacts(server, settings);
+        long startMillis = wallClockMillis.getAsLong();
+        long serverMillis = ExpiryQuery.parseTimeMillis(server.callOrError("TIME"));
+        long localMillis = startMillis + (wallClockMillis.getAsLong() - startMillis) / 2;
         return new ServerFacts(
-                brief.address(),
-                brief.info(),
-                brief.config(),
+                basic.address(),
+                basic.info(),
+                basic.config(),
                 indexes(),
                 format(),
-                libraries(),
-                time == 0 ? 0 : time - middle,
-                rights(needed));
+                libraryCount(),
+                serverMillis == 0 ? 0 : serverMillis - localMillis,
+                probePermissions(needed));
     }
 
     /** The format in which the server writes values; null if it does not show that. */
     @Nullable
     RdbFormat format() throws RetryLaterException, InterruptedException {
-        byte[] dump = Readiness.ask(server, CommandWords.of("FUNCTION", "DUMP")).bytes();
+        byte[] dump = Readiness.call(server, RespCommand.of("FUNCTION", "DUMP")).bytes();
         return dump == null
                 ? RdbFormat.before7(ServerVersion.asRedis(server.facts().info()))
                 : RdbFormat.ofPayload(dump);
     }
 
-    int libraries() throws RetryLaterException, InterruptedException {
-        return server.askOrError("FUNCTION", "LIST").elements().size();
+    int libraryCount() throws RetryLaterException, InterruptedException {
+        return server.callOrError("FUNCTION", "LIST").elements().size();
     }
 
     private @Nullable List<String> indexes() throws RetryLaterException, InterruptedException {
-        Reply reply = server.askOrError("FT._LIST");
+        Reply reply = server.callOrError("FT._LIST");
         return reply instanceof Reply.Failure failure && failure.is(ErrorCode.NOPERM)
                 ? null
                 : reply.elements().stream()
@@ -76,67 +79,68 @@ final class ServerInspection {
      * Uses {@code ACL DRYRUN} where the server has it, else queues the commands in a transaction and discards that. If the user may
      * not call DISCARD, the transaction lasts until the connection closes, so this must be the last question.
      */
-    ServerFacts.Rights rights(List<CommandWords> needed) throws RetryLaterException, InterruptedException {
-        String user = Readiness.ask(server, CommandWords.of("ACL", "WHOAMI")).string();
-        List<String> lacking = new ArrayList<>();
+    ServerFacts.Permissions probePermissions(List<RespCommand> needed)
+            throws RetryLaterException, InterruptedException {
+        String user = Readiness.call(server, RespCommand.of("ACL", "WHOAMI")).string();
+        List<String> denied = new ArrayList<>();
         List<String> absent = new ArrayList<>();
         List<String> unknown = new ArrayList<>();
-        boolean keysLacking = false;
-        boolean hasDryRun = user != null && !(dryRun(user, CommandWords.of("PING")) instanceof Reply.Failure);
-        if (!hasDryRun && !(server.askOrError("MULTI") instanceof Reply.Status)) {
-            return new ServerFacts.Rights(user, false, List.of("multi"), List.of(), List.of());
+        boolean keysDenied = false;
+        boolean hasDryRun = user != null && !(dryRun(user, RespCommand.of("PING")) instanceof Reply.Failure);
+        if (!hasDryRun && !(server.callOrError("MULTI") instanceof Reply.Status)) {
+            return new ServerFacts.Permissions(user, false, List.of("multi"), List.of(), List.of());
         }
-        for (CommandWords command : needed) {
-            String name = NeededRights.name(command);
+        for (RespCommand command : needed) {
+            String name = RequiredCommands.aclName(command);
             if (!hasDryRun && NOT_QUEUED.contains(name)) {
                 unknown.add(name);
                 continue;
             }
-            Reply reply = hasDryRun ? dryRun(String.valueOf(user), command) : server.askOrError(command);
-            if (reply instanceof Reply.Failure failure && isAboutSlots(failure)) {
+            Reply reply = hasDryRun ? dryRun(String.valueOf(user), command) : server.callOrError(command);
+            if (reply instanceof Reply.Failure failure && isSlotError(failure)) {
                 continue;
             }
-            if (isAboutKeys(reply)) {
-                keysLacking = true;
+            if (isKeyDenied(reply)) {
+                keysDenied = true;
             } else if (reply instanceof Reply.Failure failure && !hasDryRun && failure.is(ErrorCode.NOPERM)) {
-                lacking.add(name);
-            } else if (reply instanceof Reply.Failure failure && isAbsent(failure)) {
+                denied.add(name);
+            } else if (reply instanceof Reply.Failure failure && isUnknownCommand(failure)) {
                 absent.add(name);
             } else if (reply instanceof Reply.Failure) {
                 unknown.add(name);
             } else if (hasDryRun && !"OK".equals(reply.string())) {
-                lacking.add(name);
+                denied.add(name);
             }
         }
         if (!hasDryRun) {
-            server.askOrError("DISCARD");
+            server.callOrError("DISCARD");
             unknown.removeAll(List.of("multi", "exec")); // MULTI was executed, and EXEC goes with it
         }
-        return new ServerFacts.Rights(
+        return new ServerFacts.Permissions(
                 user,
-                keysLacking,
-                lacking.stream().distinct().toList(),
+                keysDenied,
+                denied.stream().distinct().toList(),
                 absent.stream().distinct().toList(),
                 unknown.stream().distinct().toList());
     }
 
     /** A node of a cluster checks a queued command's slots after its name and the user's rights. */
-    private static boolean isAboutSlots(Reply.Failure failure) {
+    private static boolean isSlotError(Reply.Failure failure) {
         return failure.code().isRedirect() || failure.text().startsWith("CROSSSLOT");
     }
 
     /** Whether the command may be called, but not for this key. */
-    private static boolean isAboutKeys(Reply reply) {
+    private static boolean isKeyDenied(Reply reply) {
         String text = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply.string());
         return text.contains("permissions to access");
     }
 
-    private static boolean isAbsent(Reply.Failure failure) {
+    private static boolean isUnknownCommand(Reply.Failure failure) {
         String text = failure.text().toLowerCase(Locale.ROOT);
         return text.contains("not found") || text.contains("unknown command") || text.contains("unknown subcommand");
     }
 
-    private Reply dryRun(String user, CommandWords command) throws RetryLaterException, InterruptedException {
-        return server.askOrError(command.prefixedWith("ACL", "DRYRUN", user));
+    private Reply dryRun(String user, RespCommand command) throws RetryLaterException, InterruptedException {
+        return server.callOrError(command.prefixedWith("ACL", "DRYRUN", user));
     }
 }

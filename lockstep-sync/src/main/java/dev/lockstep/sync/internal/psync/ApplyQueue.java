@@ -15,32 +15,31 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The units of one source shard that the target does not hold yet, in one ordered queue for each target slot.
- * Confined to one thread.
+ * Queues the units (single commands or whole transactions) of one source shard's replication stream until the target has committed them, in
+ * one ordered queue per target slot. Confined to one thread.
  *
  * <p>A target that is not sharded has one queue, that of slot 0.
  *
  * @param <N> a node of the target
  */
 final class ApplyQueue<N> {
-    /* Each slot of the target has a checkpoint, written in the same transaction as the data: the end of the last unit that the slot
-     * holds. Slots commit independently, so after a crash their checkpoints differ. The stream is then read again from the
-     * frontier, the highest offset that all slots have passed. A slot skips the units up to its checkpoint. So no unit is lost or
-     * applied twice, whichever process died.
+    /* Each target slot has a checkpoint, written in the same transaction as the data: the end offset of the last unit that the slot has
+     * applied. Slots commit independently, so after a crash their checkpoints differ. The stream is then read again from the applied
+     * offset, the highest offset that all slots have passed. A slot skips the units up to its checkpoint. So no unit is lost or applied
+     * twice, whichever process died.
      *
-     * A slot has only one transaction in flight. Otherwise the target could refuse the first, say for lack of memory,
-     * and execute the second, whose checkpoint would claim the first one's data. Commands that arrive meanwhile go
-     * together into the next transaction. */
+     * A slot has only one transaction in flight. Otherwise the target could refuse the first, say for lack of memory, and execute the
+     * second, whose checkpoint would claim the first one's data. Commands that arrive meanwhile go together into the next transaction. */
 
-    /** What a waiting command takes of the heap beside its words. */
-    static final int COMMAND_BYTES = 300;
+    /** The heap that a queued command takes in addition to its arguments. */
+    static final int COMMAND_OVERHEAD_BYTES = 300;
 
-    private static final int PAGE = 128;
-    private static final SlotQueue[] NONE = new SlotQueue[PAGE];
+    private static final int SLOTS_PER_PAGE = 128;
+    private static final SlotQueue[] EMPTY_PAGE = new SlotQueue[SLOTS_PER_PAGE];
 
     /** Commands of a unit that belong to one slot. */
     private static final class Part {
-        final Pending unit;
+        final PendingUnit unit;
         final List<TargetCommand> commands;
         final int bytes;
 
@@ -48,28 +47,28 @@ final class ApplyQueue<N> {
         @Nullable
         Part next;
 
-        Part(Pending unit, List<TargetCommand> commands, int bytes) {
+        Part(PendingUnit unit, List<TargetCommand> commands, int bytes) {
             this.unit = unit;
             this.commands = commands;
             this.bytes = bytes;
         }
     }
 
-    /** A unit, or one step of it, that is not yet held by all slots that it touches. */
-    private static final class Pending {
-        final long end;
-        final boolean whole;
-        int parts;
+    /** A unit, or one step of it, that some of its slots have not committed yet. */
+    private static final class PendingUnit {
+        final long endOffset;
+        final boolean isWholeUnit;
+        int uncommittedParts;
 
-        Pending(long end, boolean whole) {
-            this.end = end;
-            this.whole = whole;
+        PendingUnit(long endOffset, boolean isWholeUnit) {
+            this.endOffset = endOffset;
+            this.isWholeUnit = isWholeUnit;
         }
     }
 
     private static final class SlotQueue {
         final int slot;
-        final ArrayDeque<SlotQueue> readyOfItsNode;
+        final ArrayDeque<SlotQueue> nodeReadyQueue;
 
         @Nullable
         Part first;
@@ -77,175 +76,175 @@ final class ApplyQueue<N> {
         @Nullable
         Part last;
 
-        long holds;
+        long checkpoint;
         boolean inFlight;
 
-        SlotQueue(int slot, long holds, ArrayDeque<SlotQueue> readyOfItsNode) {
-            this.readyOfItsNode = readyOfItsNode;
+        SlotQueue(int slot, long checkpoint, ArrayDeque<SlotQueue> nodeReadyQueue) {
+            this.nodeReadyQueue = nodeReadyQueue;
             this.slot = slot;
-            this.holds = holds;
+            this.checkpoint = checkpoint;
         }
     }
 
-    /** The commands that one slot commits together, with {@code end} as their checkpoint. */
-    record Transaction(int slot, List<TargetCommand> commands, long end, int parts) {}
+    /** The commands that one slot commits together, with {@code endOffset} as their checkpoint. */
+    record Transaction(int slot, List<TargetCommand> commands, long endOffset, int parts) {}
 
     /** By slot, in pages, since a shard writes to few of the slots. */
-    private final @Nullable SlotQueue[][] queues = new SlotQueue[KeySlot.COUNT / PAGE][];
+    private final @Nullable SlotQueue[][] queues = new SlotQueue[KeySlot.COUNT / SLOTS_PER_PAGE][];
 
     /** For each node, its slots that have commands and no transaction in flight. */
-    private final Map<N, ArrayDeque<SlotQueue>> ready = new HashMap<>();
+    private final Map<N, ArrayDeque<SlotQueue>> readyByNode = new HashMap<>();
 
     private final IntFunction<N> nodeOf;
-    private final ArrayDeque<Pending> units = new ArrayDeque<>();
-    /** The checkpoints that earlier sessions have left. */
-    private final TreeSet<Long> earlierCheckpoints = new TreeSet<>();
+    private final ArrayDeque<PendingUnit> units = new ArrayDeque<>();
+    /** The checkpoints beyond the start offset that earlier sessions (before a reconnect or restart) have left. */
+    private final TreeSet<Long> restoredCheckpoints = new TreeSet<>();
 
-    private final int mostCommands;
-    private long latestEarlier = -1;
-    private long frontier;
+    private final int maxCommands;
+    private long maxRestoredCheckpoint = -1;
+    private long appliedOffset;
     private long bytes;
     private long commandCount;
 
     /**
-     * @param frontier the offset up to which all slots hold everything
-     * @param mostCommands how many commands of several units one transaction takes; a unit is never divided
+     * @param appliedOffset the offset up to which all slots hold everything
+     * @param maxCommands how many commands of several units one transaction takes; a unit is never divided
      * @param nodeOf the owner of each slot
      */
-    ApplyQueue(long frontier, int mostCommands, IntFunction<N> nodeOf) {
+    ApplyQueue(long appliedOffset, int maxCommands, IntFunction<N> nodeOf) {
         this.nodeOf = nodeOf;
-        Arrays.fill(queues, NONE);
-        this.frontier = frontier;
-        this.mostCommands = mostCommands;
+        Arrays.fill(queues, EMPTY_PAGE);
+        this.appliedOffset = appliedOffset;
+        this.maxCommands = maxCommands;
     }
 
     /** Sets a slot's checkpoint as read from the target. Call it before the first unit. */
-    void holds(int slot, long offset) {
-        if (offset > frontier) { // no unit that is still to come ends before
+    void restoreCheckpoint(int slot, long offset) {
+        if (offset > appliedOffset) { // no unit that is still to come ends before
             newQueue(slot, offset);
-            earlierCheckpoints.add(offset);
-            latestEarlier = Math.max(latestEarlier, offset);
+            restoredCheckpoints.add(offset);
+            maxRestoredCheckpoint = Math.max(maxRestoredCheckpoint, offset);
         }
     }
 
-    private SlotQueue newQueue(int slot, long holds) {
-        if (queues[slot / PAGE] == NONE) {
-            queues[slot / PAGE] = new SlotQueue[PAGE];
+    private SlotQueue newQueue(int slot, long checkpoint) {
+        if (queues[slot / SLOTS_PER_PAGE] == EMPTY_PAGE) {
+            queues[slot / SLOTS_PER_PAGE] = new SlotQueue[SLOTS_PER_PAGE];
         }
-        SlotQueue queue =
-                new SlotQueue(slot, holds, ready.computeIfAbsent(nodeOf.apply(slot), node -> new ArrayDeque<>()));
-        queues[slot / PAGE][slot % PAGE] = queue;
+        SlotQueue queue = new SlotQueue(
+                slot, checkpoint, readyByNode.computeIfAbsent(nodeOf.apply(slot), node -> new ArrayDeque<>()));
+        queues[slot / SLOTS_PER_PAGE][slot % SLOTS_PER_PAGE] = queue;
         return queue;
     }
 
     private @Nullable SlotQueue queueOf(int slot) {
-        return queues[slot / PAGE][slot % PAGE];
+        return queues[slot / SLOTS_PER_PAGE][slot % SLOTS_PER_PAGE];
     }
 
     /** Whether an earlier session has left a checkpoint inside this unit, which shows that it applied the unit in steps. */
     boolean hasStepWithin(long from, long to) {
-        Long next = mayHoldAlready(from) ? earlierCheckpoints.higher(from) : null;
+        Long next = mayHaveApplied(from) ? restoredCheckpoints.higher(from) : null;
         return next != null && next < to;
     }
 
     /** Whether an earlier session has brought any slot as far as this offset. */
-    boolean mayHoldAlready(long offset) {
-        return offset <= latestEarlier;
+    boolean mayHaveApplied(long offset) {
+        return offset <= maxRestoredCheckpoint;
     }
 
-    /** Whether a slot already holds a unit that ends there. */
-    boolean holdsAlready(int slot, long end) {
+    /** Whether a slot has already applied the unit that ends at this offset. */
+    boolean hasApplied(int slot, long endOffset) {
         SlotQueue queue = queueOf(slot);
-        return queue != null && queue.holds >= end;
+        return queue != null && queue.checkpoint >= endOffset;
     }
 
     /**
      * Takes the next unit.
      *
-     * @param end its end, beyond that of all before it
+     * @param endOffset its end, beyond that of all before it
      * @param bySlot its commands; none if it changes nothing
      */
-    void add(long end, Map<Integer, List<TargetCommand>> bySlot) {
-        add(new Pending(end, true), bySlot);
+    void add(long endOffset, Map<Integer, List<TargetCommand>> bySlot) {
+        add(new PendingUnit(endOffset, true), bySlot);
     }
 
     /**
-     * Takes one step of a unit that has several. The stream cannot resume within a unit, so the frontier does not stop there. The
+     * Adds one step of a unit that has several. The stream cannot resume within a unit, so the applied offset does not stop there. The
      * caller must add the unit's end too.
      *
-     * @param end an offset within the unit, beyond that of all before it
+     * @param endOffset an offset within the unit, beyond all earlier ones
      */
-    void addStep(long end, Map<Integer, List<TargetCommand>> bySlot) {
-        add(new Pending(end, false), bySlot);
+    void addStep(long endOffset, Map<Integer, List<TargetCommand>> bySlot) {
+        add(new PendingUnit(endOffset, false), bySlot);
     }
 
-    private void add(Pending unit, Map<Integer, List<TargetCommand>> bySlot) {
+    private void add(PendingUnit unit, Map<Integer, List<TargetCommand>> bySlot) {
         bySlot.forEach((slot, commands) -> {
             SlotQueue queue = queueOf(slot);
             if (queue == null) {
-                queue = newQueue(slot, frontier);
+                queue = newQueue(slot, appliedOffset);
             }
-            if (queue.holds < unit.end) {
+            if (queue.checkpoint < unit.endOffset) {
                 int size = 0;
                 for (TargetCommand command : commands) {
-                    size += command.bytes();
+                    size += command.sizeBytes();
                 }
-                unit.parts++;
+                unit.uncommittedParts++;
                 bytes += size;
                 commandCount += commands.size();
                 Part part = new Part(unit, commands, size);
                 if (queue.last == null) {
                     queue.first = part;
-                    queue.readyOfItsNode.add(queue);
+                    queue.nodeReadyQueue.add(queue);
                 } else {
                     queue.last.next = part;
                 }
                 queue.last = part;
             }
         });
-        if (unit.parts > 0 || !units.isEmpty()) {
+        if (unit.uncommittedParts > 0 || !units.isEmpty()) {
             units.add(unit);
-        } else if (unit.whole) {
-            frontier = unit.end;
+        } else if (unit.isWholeUnit) {
+            appliedOffset = unit.endOffset;
         }
     }
 
     /**
      * The next transactions for a node, at most one for each slot. Only the last one may exceed the bound on bytes.
      */
-    List<Transaction> take(N node, int mostBytes) {
-        ArrayDeque<SlotQueue> slots = ready.get(node);
+    List<Transaction> take(N node, int maxBytes) {
+        ArrayDeque<SlotQueue> slots = readyByNode.get(node);
         List<Transaction> taken = new ArrayList<>();
         int size = 0;
-        while (slots != null && !slots.isEmpty() && size < mostBytes) {
+        while (slots != null && !slots.isEmpty() && size < maxBytes) {
             SlotQueue queue = slots.remove();
             List<TargetCommand> commands = new ArrayList<>(2);
             int parts = 0;
-            long end = queue.holds;
+            long endOffset = queue.checkpoint;
             for (Part part = queue.first; part != null; part = part.next) {
-                if (parts > 0 && (commands.size() + part.commands.size() > mostCommands || size > mostBytes)) {
+                if (parts > 0 && (commands.size() + part.commands.size() > maxCommands || size > maxBytes)) {
                     break;
                 }
                 for (int i = 0; i < part.commands.size(); i++) {
                     commands.add(part.commands.get(i));
                 }
                 size += part.bytes;
-                end = part.unit.end;
+                endOffset = part.unit.endOffset;
                 parts++;
             }
             queue.inFlight = true;
-            taken.add(new Transaction(queue.slot, commands, end, parts));
+            taken.add(new Transaction(queue.slot, commands, endOffset, parts));
         }
         return taken;
     }
 
     /** The nodes that have ever had a command. */
     Set<N> nodes() {
-        return ready.keySet();
+        return readyByNode.keySet();
     }
 
     /** Records that the target has committed a transaction from {@link #take}. */
-    void committed(Transaction transaction) {
+    void onCommitted(Transaction transaction) {
         SlotQueue queue = queueOf(transaction.slot());
         if (queue == null || !queue.inFlight) {
             throw new IllegalStateException("Slot " + transaction.slot() + " has no transaction under way");
@@ -254,31 +253,31 @@ final class ApplyQueue<N> {
             Part part = Objects.requireNonNull(queue.first);
             queue.first = part.next;
             part.next = null; // or a part in the old generation would keep all later ones alive
-            part.unit.parts--;
+            part.unit.uncommittedParts--;
             bytes -= part.bytes;
         }
         commandCount -= transaction.commands().size();
-        queue.holds = transaction.end();
+        queue.checkpoint = transaction.endOffset();
         queue.inFlight = false;
         if (queue.first == null) {
             queue.last = null;
         } else {
-            queue.readyOfItsNode.add(queue);
+            queue.nodeReadyQueue.add(queue);
         }
-        for (Pending first = units.peek(); first != null && first.parts == 0; first = units.peek()) {
-            frontier = first.whole ? first.end : frontier;
+        for (PendingUnit first = units.peek(); first != null && first.uncommittedParts == 0; first = units.peek()) {
+            appliedOffset = first.isWholeUnit ? first.endOffset : appliedOffset;
             units.remove();
         }
     }
 
     /** The offset up to which all slots hold everything. */
-    long frontier() {
-        return frontier;
+    long appliedOffset() {
+        return appliedOffset;
     }
 
     /** About how much of the heap is taken by what waits or is in flight. */
-    long bytes() {
-        return bytes + COMMAND_BYTES * Math.max(commandCount, units.size());
+    long heapBytes() {
+        return bytes + COMMAND_OVERHEAD_BYTES * Math.max(commandCount, units.size());
     }
 
     /** Whether nothing of these slots waits or is in flight. */

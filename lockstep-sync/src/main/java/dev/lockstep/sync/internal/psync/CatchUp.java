@@ -1,20 +1,20 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.apply.Planner;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.apply.ApplyPlanner;
 import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
+import dev.lockstep.sync.internal.psync.LiveDecision.Step;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.ExpiryGrace;
 import dev.lockstep.sync.internal.sink.ShardRecord;
-import dev.lockstep.sync.internal.sink.Sweep;
-import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
-import dev.lockstep.sync.internal.psync.LiveDecision.Step;
+import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Position;
 import java.util.Collection;
 import java.util.HashSet;
@@ -25,55 +25,60 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Takes the steps that {@link LiveDecision} chooses for the copy of one source shard. Confined to one thread. */
-final class CatchUp implements StreamCopy.Inspector {
+/**
+ * Brings the copy of one source shard from lagging to live, by running the steps that {@link LiveDecision} chooses. Confined to one thread.
+ *
+ * <p>While a copy lags, it adds a long grace period to expiry times, so that the target does not expire keys that the source has renewed.
+ * Once it has caught up, this class restores the true times. Keys that may have expired too early become suspect, and are copied again.
+ */
+final class CatchUp implements StreamApplier.Inspector {
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
-    private static final long ASK_EVERY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
-    /** A longer check would put every new key that expires in doubt, for as long as a large target is scanned. */
+    private static final long SOURCE_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    /** A longer check would make every new expiring key suspect, for as long as a large target is scanned. */
     private static final long CHECK_WHILE_RESTORING_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** Work that is done page by page, so that the stream's new expiry times need not wait for its end. */
-    private interface Pages {
+    private interface PagedTask {
         /** Does the next page; false if it was the last. */
-        boolean page() throws RetryLaterException, InterruptedException;
+        boolean runNextPage() throws RetryLaterException, InterruptedException;
     }
 
     private final ShardRecordWriter recordWriter;
-    private final Planner planner;
-    private final KeysInDoubt doubts;
-    private final LateWrites lateWrites;
-    private final ExpiringKeys expiring;
+    private final ApplyPlanner planner;
+    private final SuspectKeys suspectKeys;
+    private final LateWriteDetector lateWrites;
+    private final ExpiringKeys expiringKeys;
     private final CopySession session;
     private final Generation generation;
     private final CopyContext context;
     /** The source's offset when it was last asked, which was after the copy fell behind. */
     private long goalOffset = Long.MAX_VALUE;
 
-    private long nextAskAt;
-    private long restoringSince;
+    private long nextSourcePollNanos;
+    private long restoreStartNanos;
     /** The keys that may have got the grace of another key since the last page. The pages may have passed them. */
-    private final Set<DatabaseKey> renamed = new HashSet<>();
+    private final Set<DatabaseKey> renamedKeys = new HashSet<>();
 
-    private @Nullable PossiblyExpiredKeys possiblyExpired;
-    private @Nullable Pages pages;
+    private @Nullable EarlyExpiryDetector possiblyExpired;
+    private @Nullable PagedTask restoreTask;
     private Stage stage = Stage.DELAYING;
     /** Whether keys that {@code possiblyExpired} does not list may have grace. */
     private boolean othersHaveGrace;
 
     CatchUp(
             ShardRecordWriter recordWriter,
-            Planner planner,
-            KeysInDoubt doubts,
-            LateWrites lateWrites,
-            ExpiringKeys expiring,
+            ApplyPlanner planner,
+            SuspectKeys suspectKeys,
+            LateWriteDetector lateWrites,
+            ExpiringKeys expiringKeys,
             CopySession session,
             Generation generation) {
         this.session = session;
         this.recordWriter = recordWriter;
         this.planner = planner;
-        this.doubts = doubts;
+        this.suspectKeys = suspectKeys;
         this.lateWrites = lateWrites;
-        this.expiring = expiring;
+        this.expiringKeys = expiringKeys;
         this.generation = generation;
         this.context = session.context();
         if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP) {
@@ -85,39 +90,40 @@ final class CatchUp implements StreamCopy.Inspector {
 
     private void fallBehind(boolean nothingHasGrace) {
         planner.delayExpiry(true);
-        possiblyExpired = new PossiblyExpiredKeys(session.primaries(), doubts, context, nothingHasGrace);
+        possiblyExpired = new EarlyExpiryDetector(session.primaries(), suspectKeys, context, nothingHasGrace);
         transitionTo(Stage.DELAYING);
-        pages = null;
+        restoreTask = null;
         goalOffset = Long.MAX_VALUE;
-        nextAskAt = context.now();
+        nextSourcePollNanos = context.nowNanos();
     }
 
     @Override
-    public void inspect(List<Unit> units) throws RetryLaterException, InterruptedException {
-        expiring.follow(units);
+    public void inspect(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
+        expiringKeys.addFromStream(units);
         if (stage == Stage.RESTORING) {
-            units.forEach(this::noteRenamed);
+            units.forEach(this::recordRenamedKeys);
         }
-        PossiblyExpiredKeys checker = possiblyExpired;
-        if (checker == null || units.stream().allMatch(Unit::isEmpty)) {
+        EarlyExpiryDetector checker = possiblyExpired;
+        if (checker == null || units.stream().allMatch(ReplicationUnit::isEmpty)) {
             return;
         }
         if (recordWriter.phase() == ShardRecord.Phase.LIVE) {
-            recordWriter.become(ShardRecord.Phase.BEHIND); // before any time is written with grace
+            recordWriter.writePhase(ShardRecord.Phase.BEHIND); // before any time is written with grace
         }
         checker.check(units, planner.delaysExpiry());
     }
 
-    private void noteRenamed(Unit unit) {
-        for (int i = 0; i < unit.count(); i++) {
-            CommandWords words = unit.command(i);
-            ReplicatedCommand command = ReplicatedCommand.of(words);
-            if (command != null && PossiblyExpiredKeys.movesTime(command)) {
-                int other = EffectDecision.otherDatabase(command, words);
-                for (int place : command.keys().ifAny(words)) {
-                    DatabaseKey key = DatabaseKey.of(other < 0 ? unit.database(i) : other, words.bytes(place));
-                    if (context.selection().copies(key) && key.database() < context.databases()) {
-                        renamed.add(key);
+    private void recordRenamedKeys(ReplicationUnit unit) {
+        for (int i = 0; i < unit.commandCount(); i++) {
+            RespCommand args = unit.command(i);
+            ReplicatedCommand command = ReplicatedCommand.of(args);
+            if (command != null && EarlyExpiryDetector.transfersExpiry(command)) {
+                int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+                for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
+                    DatabaseKey key =
+                            DatabaseKey.of(otherDatabase < 0 ? unit.database(i) : otherDatabase, args.bytes(keyIndex));
+                    if (context.selection().selectsUserKey(key) && key.database() < context.databases()) {
+                        renamedKeys.add(key);
                     }
                 }
             }
@@ -125,10 +131,11 @@ final class CatchUp implements StreamCopy.Inspector {
     }
 
     /** Takes the next step, and restores one page of expiry times if that is due. */
-    void advance(StreamCopy copy, LiveDecision.Stream stream) throws RetryLaterException, InterruptedException {
+    void advance(StreamApplier copy, LiveDecision.StreamStatus stream)
+            throws RetryLaterException, InterruptedException {
         Step step = LiveDecision.next(stage, stream, hasReachedSource(copy));
         if (step == Step.ASK_SOURCE) {
-            askSource();
+            pollSourceOffset();
             step = LiveDecision.next(stage, stream, hasReachedSource(copy));
         }
         if (step == Step.FALL_BEHIND) {
@@ -136,23 +143,23 @@ final class CatchUp implements StreamCopy.Inspector {
             fallBehind(LiveDecision.mayRepair(stage));
         } else if (step == Step.RESTORE_TIMES) {
             planner.delayExpiry(false);
-            pages = pages();
+            restoreTask = newRestoreTask();
             transitionTo(Stage.RESTORING);
-            restoringSince = context.now();
+            restoreStartNanos = context.nowNanos();
         }
-        if (pages != null) {
+        if (restoreTask != null) {
             copy.drain();
-            boolean more = pages.page();
-            for (GraceRemoval removal = removal(renamed); removal.page(); ) {
+            boolean hasMore = restoreTask.runNextPage();
+            for (GraceRemoval removal = newGraceRemoval(renamedKeys); removal.runNextPage(); ) {
                 // no further unit may come in between
             }
-            renamed.clear();
-            if (!more || context.now() - restoringSince > CHECK_WHILE_RESTORING_NANOS) {
+            renamedKeys.clear();
+            if (!hasMore || context.nowNanos() - restoreStartNanos > CHECK_WHILE_RESTORING_NANOS) {
                 possiblyExpired = null;
             }
-            if (!more) {
-                pages = null;
-                expiring.close();
+            if (!hasMore) {
+                restoreTask = null;
+                expiringKeys.close();
                 othersHaveGrace = false;
                 transitionTo(Stage.REPAIRING);
             }
@@ -162,81 +169,81 @@ final class CatchUp implements StreamCopy.Inspector {
     /** Restores the true expiry times once more, because keys with grace have come from another shard. */
     void restoreTimesAgain() {
         othersHaveGrace = true;
-        expiring.close();
+        expiringKeys.close();
         transitionTo(Stage.DELAYING);
-        pages = null;
+        restoreTask = null;
     }
 
-    private boolean hasReachedSource(StreamCopy copy) {
-        return possiblyExpired == null || copy.taken() >= goalOffset;
+    private boolean hasReachedSource(StreamApplier copy) {
+        return possiblyExpired == null || copy.enqueuedOffset() >= goalOffset;
     }
 
-    private void askSource() throws InterruptedException {
-        if (context.now() - nextAskAt >= 0) {
+    private void pollSourceOffset() throws InterruptedException {
+        if (context.nowNanos() - nextSourcePollNanos >= 0) {
             // The copy needs the time to reach one offset before it asks for the next.
-            nextAskAt = context.now()
-                    + ASK_EVERY_NANOS
-                    + TimeUnit.MILLISECONDS.toNanos(session.trips().allowanceMillis());
+            nextSourcePollNanos = context.nowNanos()
+                    + SOURCE_POLL_NANOS
+                    + TimeUnit.MILLISECONDS.toNanos(session.latencies().allowanceMillis());
             try {
                 Position source = session.reader().position();
-                // If the source has begun another history, its offset cannot be compared with those of this stream.
-                goalOffset = source.history().equals(generation.history()) ? source.offset() : Long.MAX_VALUE;
+                // If the source has a new replication ID, its offset cannot be compared with those of this stream.
+                goalOffset = source.history().equals(generation.replicationId()) ? source.offset() : Long.MAX_VALUE;
             } catch (RetryLaterException | OperatorNeededException e) {
                 LOG.info("Where the source stands cannot be asked: {}; once more soon", e.getMessage());
             }
         }
     }
 
-    private Pages pages() throws RetryLaterException, InterruptedException {
+    private PagedTask newRestoreTask() throws RetryLaterException, InterruptedException {
         Collection<DatabaseKey> withGrace =
                 possiblyExpired == null || othersHaveGrace ? null : possiblyExpired.keysWithGrace();
         if (withGrace == null && recordWriter.phase() != ShardRecord.Phase.BEHIND) {
-            recordWriter.become(ShardRecord.Phase.BEHIND);
+            recordWriter.writePhase(ShardRecord.Phase.BEHIND);
         }
         boolean needsScan = lateWrites.needsScan();
         if (withGrace != null && !needsScan) {
-            return removal(withGrace)::page;
+            return newGraceRemoval(withGrace)::runNextPage;
         }
-        Pages all = expiring.isComplete() ? new ListedPages() : scan();
+        PagedTask task = expiringKeys.isComplete() ? new ListedKeysTask() : newScanTask();
         return () -> {
-            boolean more = all.page();
-            if (!more && needsScan) {
-                lateWrites.scanned();
+            boolean hasMore = task.runNextPage();
+            if (!hasMore && needsScan) {
+                lateWrites.markScanned();
             }
-            return more;
+            return hasMore;
         };
     }
 
-    private Pages scan() throws RetryLaterException, InterruptedException {
+    private PagedTask newScanTask() throws RetryLaterException, InterruptedException {
         LOG.debug("Source shard {} scans the target for its keys that expire", session.shardNumber());
-        return session.sweep().times(this::trueTime)::page;
+        return session.sweep().expiryScan(this::restoredExpiryMillis)::scanNextPage;
     }
 
     /** The keys that the copy has listed since its snapshot, or those of a scan if that list is given up before its end. */
-    private final class ListedPages implements Pages {
+    private final class ListedKeysTask implements PagedTask {
         private final GraceRemoval listed =
-                new GraceRemoval(session.primaries(), expiring.keys(), CatchUp.this::trueTime);
-        private @Nullable Pages scan;
+                new GraceRemoval(session.primaries(), expiringKeys.keys(), CatchUp.this::restoredExpiryMillis);
+        private @Nullable PagedTask scan;
 
         @Override
-        public boolean page() throws RetryLaterException, InterruptedException {
-            if (expiring.isComplete()) {
-                return listed.page() || !expiring.isComplete();
+        public boolean runNextPage() throws RetryLaterException, InterruptedException {
+            if (expiringKeys.isComplete()) {
+                return listed.runNextPage() || !expiringKeys.isComplete();
             }
             if (scan == null) {
-                scan = scan();
+                scan = newScanTask();
             }
-            return scan.page();
+            return scan.runNextPage();
         }
     }
 
-    private GraceRemoval removal(Collection<DatabaseKey> keys) {
-        return new GraceRemoval(session.primaries(), keys, this::trueTime);
+    private GraceRemoval newGraceRemoval(Collection<DatabaseKey> keys) {
+        return new GraceRemoval(session.primaries(), keys, this::restoredExpiryMillis);
     }
 
-    private long trueTime(int database, byte[] key, long time) {
-        lateWrites.note(DatabaseKey.of(database, key), ExpiryGrace.trueTime(time));
-        return Sweep.withoutGrace(database, key, time);
+    private long restoredExpiryMillis(int database, byte[] key, long expireAtMillis) {
+        lateWrites.recordExpiry(DatabaseKey.of(database, key), ExpiryGrace.withoutGrace(expireAtMillis));
+        return TargetSweep.withoutGrace(database, key, expireAtMillis);
     }
 
     /** Whether the copy may block until more of the stream arrives, because it has no pages to restore. */
@@ -255,7 +262,7 @@ final class CatchUp implements StreamCopy.Inspector {
     /** Records in the target that the copy is live, unless it is so already. */
     void goLive() throws RetryLaterException, InterruptedException {
         if (recordWriter.phase() != ShardRecord.Phase.LIVE) {
-            recordWriter.become(ShardRecord.Phase.LIVE);
+            recordWriter.writePhase(ShardRecord.Phase.LIVE);
         }
         transitionTo(Stage.LIVE);
     }

@@ -1,20 +1,20 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.copier.ShardProgress;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.CopyNotes;
-import dev.lockstep.sync.internal.sink.Evictions;
-import dev.lockstep.sync.internal.sink.LossGuard;
-import dev.lockstep.sync.internal.sink.ReplicaWait;
-import dev.lockstep.sync.internal.sink.SourceProcess;
-import dev.lockstep.sync.internal.sink.Sweep;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.sync.internal.rdb.RdbDamageException;
-import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.rdb.RdbDamageException;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyMetadata;
+import dev.lockstep.sync.internal.sink.EvictionDetector;
+import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
+import dev.lockstep.sync.internal.sink.SourceProcess;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.sync.internal.sink.TargetSweep;
+import dev.lockstep.sync.internal.spool.Generation;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Map;
@@ -22,27 +22,30 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One session of a source shard's copy: from connecting to the target to the next failure.
+ * The connections and collaborators of one attempt to copy a source shard: from connecting to the target until the next failure.
+ *
+ * <p>The shard's data is buffered on disk, in the spool. A generation is one snapshot there, with the stream that follows it.
  *
  * @param shardNumber the number of the source shard
+ * @param source receives the shard's replication data into the spool
  * @param reader reads single keys of the source
- * @param slots the shard's current slots; all if the source has none
+ * @param slots the shard's current slots; all if the source is not a cluster
  */
 record CopySession(
         int shardNumber,
-        ShardArrival source,
+        ShardReceiver source,
         SourceReader reader,
         CopyContext context,
         TargetNodes primaries,
         TargetStore store,
-        ReplicaWait replicated,
-        Evictions evictions,
+        ReplicaWait replicaWait,
+        EvictionDetector evictions,
         Supplier<BitSet> slots,
         ShardProgress progress) {
 
     static CopySession open(
             int shardNumber,
-            ShardArrival source,
+            ShardReceiver source,
             SourceReader reader,
             CopyContext context,
             TargetNodes primaries,
@@ -50,60 +53,63 @@ record CopySession(
             ShardProgress progress)
             throws RetryLaterException, InterruptedException {
         TargetStore store = new TargetStore(primaries);
-        ReplicaWait replicated = ReplicaWait.by(primaries, context);
-        Evictions evictions = new Evictions(primaries, new CopyNotes(store, shardNumber));
+        ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+        EvictionDetector evictions = new EvictionDetector(primaries, new CopyMetadata(store, shardNumber));
         return new CopySession(
-                shardNumber, source, reader, context, primaries, store, replicated, evictions, slots, progress);
+                shardNumber, source, reader, context, primaries, store, replicaWait, evictions, slots, progress);
     }
 
-    Trips trips() {
-        return new Trips(reader.distance(), primaries.distance());
+    Latencies latencies() {
+        return new Latencies(reader.roundTripTime(), primaries.roundTripTime());
     }
 
-    /** A sweep over the shard's current slots. */
-    Sweep sweep() {
-        return new Sweep(primaries, slots.get(), context.selection());
+    /** A scan of the target's keys in the shard's current slots. */
+    TargetSweep sweep() {
+        return new TargetSweep(primaries, slots.get(), context.selection());
     }
 
-    LossGuard lossGuard() {
-        return new LossGuard(context, store, shardNumber);
+    SourceLossGuard lossGuard() {
+        return new SourceLossGuard(context, store, shardNumber);
     }
 
-    /** Notes in the target that the shard has been live. Call it before the progress says so. */
+    /**
+     * Records in the target that the shard has caught up, so that a source which later loses its data cannot empty it. Call it before the
+     * progress reports that.
+     */
     void armLossGuard() throws RetryLaterException, InterruptedException {
         SourceProcess primary = SourceProcess.UNKNOWN;
         try {
             primary = reader.process();
         } catch (RetryLaterException | OperatorNeededException unreachable) {
-            // The stream may come from a replica while the primary is down.
-            // Without the run id, the guard counts the keys whenever the source begins a new history.
+            // The stream may come from a replica while the primary is down. Without the run id, the guard counts the
+            // keys whenever the source has a new replication ID.
         }
         lossGuard().arm(reader.deployment(), Map.of(shardNumber, primary));
     }
 
     /** What to throw if the spool cannot be read. A lost source may have caused that, and then a retry helps. */
-    OperatorNeededException unreadable(Generation generation, IOException why) throws RetryLaterException {
-        source.check(generation);
-        return unusableSpool(shardNumber, why);
+    OperatorNeededException spoolReadFailure(Generation generation, IOException cause) throws RetryLaterException {
+        source.requireCurrent(generation);
+        return unusableSpool(shardNumber, cause);
     }
 
-    static OperatorNeededException unusableSpool(int shardNumber, IOException why) {
+    static OperatorNeededException unusableSpool(int shardNumber, IOException cause) {
         return new OperatorNeededException(
-                "The spool of source shard " + shardNumber + " cannot be used: " + why.getMessage()
+                "The spool of source shard " + shardNumber + " cannot be used: " + cause.getMessage()
                         + ". Repair it, or remove its folder, and start again; the source is asked for what is missing",
-                why);
+                cause);
     }
 
-    DoubtStore doubtStore() {
-        return new DoubtStore(store, replicated, shardNumber);
+    SuspectKeyStore suspectKeyStore() {
+        return new SuspectKeyStore(store, replicaWait, shardNumber);
     }
 
     /** Discards a snapshot that cannot be read further, since the next one may not have the problem. Returns what to throw. */
-    RuntimeException discardSnapshot(Generation generation, OperatorNeededException why) throws RetryLaterException {
-        context.ownership().check();
-        String text = String.valueOf(why.getMessage());
+    RuntimeException discardSnapshot(Generation generation, OperatorNeededException cause) throws RetryLaterException {
+        context.lease().throwIfLost();
+        String text = String.valueOf(cause.getMessage());
         source.abandon(generation, text);
-        return why.getCause() instanceof RdbDamageException ? new DivergenceException(text) : why;
+        return cause.getCause() instanceof RdbDamageException ? new DivergenceException(text) : cause;
     }
 
     /**
@@ -111,13 +117,13 @@ record CopySession(
      *
      * @param generation the one that is being copied; null if that is not known yet
      */
-    void check(@Nullable Generation generation) throws RetryLaterException {
-        context.ownership().check();
-        primaries.check();
+    void checkHealth(@Nullable Generation generation) throws RetryLaterException {
+        context.lease().throwIfLost();
+        primaries.throwIfFailed();
         if (generation != null) {
-            source.check(generation);
+            source.requireCurrent(generation);
         }
-        evictions.poll(context.now());
-        store.pollCanaries(context.now());
+        evictions.poll(context.nowNanos());
+        store.pollCanaries(context.nowNanos());
     }
 }

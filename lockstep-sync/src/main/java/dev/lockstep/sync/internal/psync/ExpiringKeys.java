@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.spool.KeyList;
@@ -14,15 +14,15 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Lists the keys of a source shard that may have an expiry time in the target, from its snapshot until the grace is removed.
- * Confined to one thread.
+ * Lists the keys of a source shard that may have an expiry time in the target. A full copy extends these times by a grace period, and uses
+ * the list to restore them once it has caught up. Confined to one thread.
  *
  * <p>Without the list, each shard would have to scan the keys of all others to find its own.
  */
 final class ExpiringKeys implements AutoCloseable {
 
     /** So many names are remembered, so that a key which is renewed all the time is seldom listed again. */
-    private static final int RECENT = 2_000;
+    private static final int MAX_RECENT_KEYS = 2_000;
 
     private final CopySession session;
     private final KeyList list;
@@ -40,43 +40,45 @@ final class ExpiringKeys implements AutoCloseable {
         list.add(key);
     }
 
-    /** Must see every unit of the stream. */
-    void follow(List<Unit> units) {
+    /** Must receive every command and transaction of the replication stream. */
+    void addFromStream(List<ReplicationUnit> units) {
         if (!isComplete()) {
             return;
         }
-        for (Unit unit : units) {
-            for (int i = 0; i < unit.count(); i++) {
-                CommandWords words = unit.command(i);
-                ReplicatedCommand command = ReplicatedCommand.of(words);
+        for (ReplicationUnit unit : units) {
+            for (int i = 0; i < unit.commandCount(); i++) {
+                RespCommand args = unit.command(i);
+                ReplicatedCommand command = ReplicatedCommand.of(args);
                 if (command == ReplicatedCommand.SWAPDB) {
                     close();
                 } else if (command != null
-                        && (PossiblyExpiredKeys.setsTime(command, words) || PossiblyExpiredKeys.movesTime(command))) {
-                    int other = EffectDecision.otherDatabase(command, words);
-                    for (int place : command.keys().ifAny(words)) {
-                        note(DatabaseKey.of(other < 0 ? unit.database(i) : other, words.bytes(place)));
+                        && (EarlyExpiryDetector.setsExpiry(command, args)
+                                || EarlyExpiryDetector.transfersExpiry(command))) {
+                    int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+                    for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
+                        addIfOwned(DatabaseKey.of(
+                                otherDatabase < 0 ? unit.database(i) : otherDatabase, args.bytes(keyIndex)));
                     }
                 }
             }
         }
     }
 
-    private void note(DatabaseKey key) {
+    private void addIfOwned(DatabaseKey key) {
         CopyContext context = session.context();
         // A key that is being imported is still left to the old owner of its slot.
-        if (context.selection().copies(key)
+        if (context.selection().selectsUserKey(key)
                 && key.database() < context.databases()
                 && slots.get(context.selection().sourceSlot(key.bytes()))
                 && recent.add(key)) {
             list.add(key);
-            if (recent.size() > RECENT) {
+            if (recent.size() > MAX_RECENT_KEYS) {
                 recent.clear();
             }
         }
     }
 
-    /** False for good once the list was given up, or the shard has had other slots. */
+    /** Permanently false once the list was discarded, or the shard's slots have changed. */
     boolean isComplete() {
         if (list.isComplete() && !slots.equals(session.slots().get())) {
             close();

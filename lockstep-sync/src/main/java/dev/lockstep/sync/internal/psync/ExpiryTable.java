@@ -4,19 +4,19 @@ import dev.lockstep.sync.internal.key.SipHash;
 import java.nio.ByteBuffer;
 
 /**
- * Remembers in up to 2 MB when keys expire in the target. If there is no room for all, it keeps those that expire soonest. About one key in
- * 500,000 is taken for another. Confined to one thread.
+ * A lossy hash table of up to 2 MB that maps keys to their expiry times in the target. When full, it keeps those that expire soonest. About
+ * one key in 500,000 is mistaken for another. Confined to one thread.
  */
 final class ExpiryTable {
-    /* A key's hash chooses a row. Each cell has some other bits of the hash, and the time. */
+    /* A key's hash selects a row. Each cell holds a fingerprint (other bits of the hash) above the time in milliseconds; 0 is empty. */
 
     static final long UNKNOWN = -1;
 
-    private static final int MOST_CELLS = 1 << 18;
-    private static final int ROW = 8;
+    private static final int MAX_CELLS = 1 << 18;
+    private static final int CELLS_PER_ROW = 8;
     /** Enough until the year 2109. */
-    private static final long TIME_BITS = (1L << 42) - 1;
-    /** No write to a key that has expired is so late while times have no grace. */
+    private static final long TIME_MASK = (1L << 42) - 1;
+    /** An entry that expired this long ago may be replaced: no write arrives that late while the copy writes true expiry times. */
     private static final long STALE_MILLIS = 30_000;
 
     private final SipHash hash;
@@ -25,12 +25,12 @@ final class ExpiryTable {
     private boolean scanned;
 
     // Of the key that was looked up last.
-    private int row;
-    private long mark;
+    private int rowStart;
+    private long fingerprint;
 
-    /** @param bytes how much of the heap it may take */
-    ExpiryTable(SipHash hash, long bytes) {
-        this.size = (int) Long.highestOneBit(Math.max(ROW, Math.min(MOST_CELLS, bytes / Long.BYTES)));
+    /** @param maxBytes how much of the heap it may take */
+    ExpiryTable(SipHash hash, long maxBytes) {
+        this.size = (int) Long.highestOneBit(Math.max(CELLS_PER_ROW, Math.min(MAX_CELLS, maxBytes / Long.BYTES)));
         this.hash = hash;
     }
 
@@ -40,35 +40,35 @@ final class ExpiryTable {
         hash.add(database);
         hash.add(key);
         hash.finish();
-        row = (int) hash.low() & (size - ROW);
-        mark = hash.high() & ~TIME_BITS;
-        for (int i = row; i < Math.min(row + ROW, cells.length); i++) {
+        rowStart = (int) hash.low() & (size - CELLS_PER_ROW);
+        fingerprint = hash.high() & ~TIME_MASK;
+        for (int i = rowStart; i < Math.min(rowStart + CELLS_PER_ROW, cells.length); i++) {
             long cell = cells[i];
-            if (cell != 0 && (cell & ~TIME_BITS) == mark) {
+            if (cell != 0 && (cell & ~TIME_MASK) == fingerprint) {
                 cells[i] = 0;
-                return cell & TIME_BITS;
+                return cell & TIME_MASK;
             }
         }
         return UNKNOWN;
     }
 
-    /** @param time milliseconds since 1970; one that is negative or has grace counts as none */
-    void put(int database, ByteBuffer key, long time, long now) {
+    /** @param expireAtMillis counts as none if it is negative, or extended by the grace period of a lagging copy */
+    void put(int database, ByteBuffer key, long expireAtMillis, long nowMillis) {
         remove(database, key);
-        if (time <= 0 || time > TIME_BITS) {
+        if (expireAtMillis <= 0 || expireAtMillis > TIME_MASK) {
             return;
         }
         cells = cells.length == 0 ? new long[size] : cells;
-        int latest = row;
-        for (int i = row; i < row + ROW; i++) {
-            if (cells[i] == 0 || (cells[i] & TIME_BITS) < now - STALE_MILLIS) {
-                cells[i] = mark | time;
+        int latest = rowStart;
+        for (int i = rowStart; i < rowStart + CELLS_PER_ROW; i++) {
+            if (cells[i] == 0 || (cells[i] & TIME_MASK) < nowMillis - STALE_MILLIS) {
+                cells[i] = fingerprint | expireAtMillis;
                 return;
             }
-            latest = (cells[i] & TIME_BITS) > (cells[latest] & TIME_BITS) ? i : latest;
+            latest = (cells[i] & TIME_MASK) > (cells[latest] & TIME_MASK) ? i : latest;
         }
-        if (time < (cells[latest] & TIME_BITS)) {
-            cells[latest] = mark | time;
+        if (expireAtMillis < (cells[latest] & TIME_MASK)) {
+            cells[latest] = fingerprint | expireAtMillis;
         }
     }
 
@@ -77,7 +77,7 @@ final class ExpiryTable {
         return scanned;
     }
 
-    void scanned() {
+    void markScanned() {
         scanned = true;
     }
 

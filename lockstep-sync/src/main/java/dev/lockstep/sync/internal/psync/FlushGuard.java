@@ -1,26 +1,29 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Shard;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps the flush of a server that the application does not use from emptying the target. Confined to one thread. */
+/**
+ * Prevents a FLUSHALL or FLUSHDB from emptying the target if it ran on an abandoned source server: one that the copy still follows after a
+ * failover, but that the application does not use. Confined to one thread.
+ */
 final class FlushGuard {
 
     private final CopySession session;
     private final Generation generation;
     private final AbandonmentWatcher abandonment;
     private final Supplier<@Nullable Shard> shard;
-    private final Selection selection;
+    private final KeySelection selection;
     private final boolean isStandalone;
 
     FlushGuard(
@@ -32,33 +35,35 @@ final class FlushGuard {
         this.generation = generation;
         this.abandonment = abandonment;
         this.shard = shard;
-        this.selection = session.context().selection().atSource();
+        this.selection = session.context().selection().withoutMapping();
         this.isStandalone = session.reader().deployment().mode() == Deployment.Mode.STANDALONE;
     }
 
-    /** Whether {@link #check} must precede this unit. */
-    boolean appliesTo(Unit unit) {
-        for (int i = 0; isStandalone && i < unit.count(); i++) {
-            CommandWords words = unit.command(i);
-            if (words.is(0, "FLUSHALL") || (words.is(0, "FLUSHDB") && selection.hasDatabase(unit.database(i)))) {
+    /** Whether this command or transaction contains a flush, so that {@link #check} must precede it. */
+    boolean appliesTo(ReplicationUnit unit) {
+        for (int i = 0; isStandalone && i < unit.commandCount(); i++) {
+            RespCommand args = unit.command(i);
+            if (args.argEquals(0, "FLUSHALL")
+                    || (args.argEquals(0, "FLUSHDB") && selection.hasDatabase(unit.database(i)))) {
                 return true;
             }
         }
         return false;
     }
 
-    /** @throws RetryLaterException if the flush must wait. The next session resumes before it, or makes a full copy */
+    /** @throws RetryLaterException if the flush must wait. The retry resumes before it, or makes a full copy */
     void check() throws RetryLaterException, InterruptedException {
         abandonment.checkBeforeFlush();
-        // When the copy has returned to the URI's server, as after a restart, the spool still holds the other's flush.
+        // When the copy has returned to the URI's server, as after a restart, the buffered stream still has the other
+        // server's flush.
         Shard current = shard.get();
-        Set<String> histories = current == null ? Set.of() : ShardNodes.histories(current);
-        if (!histories.isEmpty()
-                && !histories.contains(generation.history())
+        Set<String> replicationIds = current == null ? Set.of() : ShardNodes.replicationIds(current);
+        if (!replicationIds.isEmpty()
+                && !replicationIds.contains(generation.replicationId())
                 && !session.source().isStreaming()) {
             session.source().abandon(generation, "it has another history");
             throw new RetryLaterException("the source has begun another history");
         }
-        session.source().check(generation);
+        session.source().requireCurrent(generation);
     }
 }

@@ -2,14 +2,14 @@ package dev.lockstep.sync.internal.psync;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.sink.Sweep;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -19,70 +19,76 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Restores the true expiry times of a known set of keys, page by page, on all nodes at once. Confined to one thread. */
+/**
+ * Restores the true expiry times of a known set of target keys, which a lagging copy had extended by a grace period. It works page by page,
+ * on all nodes at once. Confined to one thread.
+ */
 final class GraceRemoval {
 
-    private static final int PAGE = 1_000;
-    private static final CommandWords PEXPIREAT = CommandWords.of("PEXPIREAT");
+    private static final int PAGE_KEYS = 1_000;
+    private static final RespCommand PEXPIREAT = RespCommand.of("PEXPIREAT");
 
     private final TargetNodes primaries;
-    private final Sweep.Times written;
-    private final Iterator<DatabaseKey> left;
+    private final TargetSweep.ExpiryRewriter rewriter;
+    private final Iterator<DatabaseKey> remainingKeys;
 
     /** The first key of the next page; null if there is none. */
     private @Nullable DatabaseKey next;
 
-    GraceRemoval(TargetNodes primaries, Collection<DatabaseKey> keys, Sweep.Times written) {
+    GraceRemoval(TargetNodes primaries, Collection<DatabaseKey> keys, TargetSweep.ExpiryRewriter rewriter) {
         this(
                 primaries,
                 keys.stream()
                         .sorted(Comparator.comparingInt(DatabaseKey::database))
                         .toList()
                         .iterator(),
-                written);
+                rewriter);
     }
 
-    GraceRemoval(TargetNodes primaries, Iterator<DatabaseKey> keys, Sweep.Times written) {
+    GraceRemoval(TargetNodes primaries, Iterator<DatabaseKey> keys, TargetSweep.ExpiryRewriter rewriter) {
         this.primaries = primaries;
-        this.written = written;
-        this.left = keys;
+        this.rewriter = rewriter;
+        this.remainingKeys = keys;
         this.next = keys.hasNext() ? keys.next() : null;
     }
 
     /** Handles the next page, whose keys are of one database; false if it was the last. */
-    boolean page() throws RetryLaterException, InterruptedException {
+    boolean runNextPage() throws RetryLaterException, InterruptedException {
         if (next == null) {
             return false;
         }
         int database = next.database();
-        int most = primaries.distance().batch(PAGE);
+        int pageSize = primaries.roundTripTime().scaleBatchSize(PAGE_KEYS);
         List<byte[]> keys = new ArrayList<>();
-        while (keys.size() < most && next != null && next.database() == database) {
+        while (keys.size() < pageSize && next != null && next.database() == database) {
             keys.add(next.bytes());
-            next = left.hasNext() ? left.next() : null;
+            next = remainingKeys.hasNext() ? remainingKeys.next() : null;
         }
-        ServerConnection first = primaries.of(0).connection(); // only a single node has several databases
-        first.enter(database);
-        List<ExpiryTimes.Asked> times =
-                keys.stream().map(key -> first.expiries().ask(nodeOf(key), key)).toList();
-        List<CompletableFuture<Reply>> changed = new ArrayList<>();
+        ServerConnection first = primaries.nodeOf(0).connection(); // only a single node has several databases
+        first.selectDatabase(database);
+        List<ExpiryQuery.PendingExpiry> pendingExpiries = keys.stream()
+                .map(key -> first.expiryQuery().send(nodeOf(key), key))
+                .toList();
+        List<CompletableFuture<Reply>> replies = new ArrayList<>();
         for (int i = 0; i < keys.size(); i++) {
             byte[] key = keys.get(i);
-            long time = written.of(database, key, times.get(i).await());
-            if (time >= 0) {
-                changed.add(nodeOf(key).send(CommandWords.of(PEXPIREAT.bytes(0), key, ascii(Long.toString(time)))));
+            long expireAtMillis =
+                    rewriter.rewrite(database, key, pendingExpiries.get(i).awaitMillis());
+            if (expireAtMillis >= 0) {
+                replies.add(nodeOf(key)
+                        .send(RespCommand.of(PEXPIREAT.bytes(0), key, ascii(Long.toString(expireAtMillis)))));
             } else {
-                changed.add(CompletableFuture.completedFuture(new Reply.Count(0)));
+                replies.add(CompletableFuture.completedFuture(new Reply.Count(0)));
             }
         }
         for (int i = 0; i < keys.size(); i++) {
-            nodeOf(keys.get(i)).await(changed.get(i), PEXPIREAT);
+            nodeOf(keys.get(i)).await(replies.get(i), PEXPIREAT);
         }
-        first.leave(database);
+        first.resetDatabase(database);
         return next != null;
     }
 
     private ServerConnection nodeOf(byte[] key) {
-        return primaries.of(KeySlot.of(key)).connection();
+        return primaries.nodeOf(KeySlot.of(key)).connection();
     }
 }

@@ -1,14 +1,17 @@
 package dev.lockstep.sync.internal.psync;
 
 /**
- * Decides when the copy of a shard is live, and what it does next to become so: pure functions.
+ * Decides when the copy of a shard is live (has caught up with the source), and what it does next to become so. Pure functions.
  *
- * <pre>
- * DELAYING  → RESTORING   it applies the stream at once, and has reached an offset that the source had after it fell behind
- * RESTORING → REPAIRING   every key has its true expiry time again
- * REPAIRING → LIVE        no key is in doubt, or their repair keeps up with the stream
- * any       → DELAYING    it lags by a second more than the distance explains, or no stream arrives
- * </pre>
+ * <p>A lagging copy adds a long grace period to expiry times, so that the target does not expire keys that the source has renewed. Keys
+ * that may differ nevertheless are suspect, and are repaired by copying them again. The transitions are:
+ *
+ * <ul>
+ *   <li>DELAYING to RESTORING: it applies the stream promptly, and has reached an offset that the source had after it fell behind.
+ *   <li>RESTORING to REPAIRING: every key has its true expiry time again.
+ *   <li>REPAIRING to LIVE: no key is suspect, or the repairs keep up with the stream.
+ *   <li>Any to DELAYING: it lags by a second more than network latency explains, or no stream arrives.
+ * </ul>
  */
 final class LiveDecision {
 
@@ -16,15 +19,15 @@ final class LiveDecision {
      * until it has seen that nothing is missing. The received bytes do not prove that, since more may be in transit. So it asks
      * the source's primary for its offset, and must reach that. */
 
-    /** With more lag a copy counts as behind, if both sides are near. */
-    private static final long MOST_LAG_MILLIS = 1_000;
+    /** With more lag than this, plus an allowance for latency, a copy counts as behind. */
+    private static final long MAX_LAG_MILLIS = 1_000;
 
     enum Stage {
         /** It writes expiry times with grace. */
         DELAYING,
         /** It takes the grace off the target's keys, page by page. */
         RESTORING,
-        /** It reads the keys in doubt again. */
+        /** It copies the suspect keys again. */
         REPAIRING,
         LIVE
     }
@@ -42,28 +45,29 @@ final class LiveDecision {
     /**
      * The stream at one moment.
      *
-     * @param arrives whether the source is connected and sends it
-     * @param prompt whether what arrives is applied at once
+     * @param isStreaming whether the source is connected and sends it
+     * @param isKeepingUp whether what arrives is applied at once
      * @param slotsSettled whether the copy has exactly the slots of its shard, and none is importing
      */
-    record Stream(boolean arrives, long lagMillis, boolean prompt, boolean slotsSettled, Trips trips) {}
+    record StreamStatus(
+            boolean isStreaming, long lagMillis, boolean isKeepingUp, boolean slotsSettled, Latencies latencies) {}
 
     private LiveDecision() {}
 
     /** @param reachedSource whether the copy has reached the offset that {@link Step#ASK_SOURCE} gave, or needs none after a full copy */
-    static Step next(Stage stage, Stream stream, boolean reachedSource) {
+    static Step next(Stage stage, StreamStatus stream, boolean reachedSource) {
         if (stage != Stage.DELAYING) {
             // Twice, since going live costs as many round trips again, and must not put the copy behind.
-            long mostLag = MOST_LAG_MILLIS + 2 * stream.trips().allowanceMillis();
-            return !stream.arrives() || stream.lagMillis() > mostLag ? Step.FALL_BEHIND : Step.STAY;
+            long maxLagMillis = MAX_LAG_MILLIS + 2 * stream.latencies().allowanceMillis();
+            return !stream.isStreaming() || stream.lagMillis() > maxLagMillis ? Step.FALL_BEHIND : Step.STAY;
         }
-        if (!stream.arrives() || !stream.prompt() || !stream.slotsSettled()) {
+        if (!stream.isStreaming() || !stream.isKeepingUp() || !stream.slotsSettled()) {
             return Step.STAY;
         }
         return reachedSource ? Step.RESTORE_TIMES : Step.ASK_SOURCE;
     }
 
-    /** Whether keys in doubt may be repaired, which writes their true expiry times. */
+    /** Whether suspect keys may be repaired, which writes their true expiry times. */
     static boolean mayRepair(Stage stage) {
         return stage == Stage.REPAIRING || stage == Stage.LIVE;
     }
@@ -71,9 +75,9 @@ final class LiveDecision {
     /**
      * Whether the copy becomes live now, or is confirmed as live.
      *
-     * @param repairKeepsUp counts too, because some key is always in doubt while unknown commands keep arriving
+     * @param repairKeepsUp suffices too, because some key is always suspect while unknown commands keep arriving
      */
-    static boolean goesLive(Stage stage, boolean noKeyInDoubt, boolean repairKeepsUp) {
-        return mayRepair(stage) && (noKeyInDoubt || repairKeepsUp);
+    static boolean shouldGoLive(Stage stage, boolean noSuspectKeys, boolean repairKeepsUp) {
+        return mayRepair(stage) && (noSuspectKeys || repairKeepsUp);
     }
 }

@@ -1,28 +1,29 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.List;
 import java.util.Set;
 
-/** Asks whether a shard imports whole slots at once, which {@code CLUSTER NODES} does not show. */
+/** Queries whether a shard is running an atomic slot import, which {@code CLUSTER NODES} does not show. */
 final class RunningImports {
 
     /** The command of Valkey, and that of Redis. */
-    private static final List<CommandWords> QUESTIONS = List.of(
-            CommandWords.of("CLUSTER", "GETSLOTMIGRATIONS"), CommandWords.of("CLUSTER", "MIGRATION", "STATUS", "ALL"));
+    private static final List<RespCommand> STATUS_COMMANDS = List.of(
+            RespCommand.of("CLUSTER", "GETSLOTMIGRATIONS"), RespCommand.of("CLUSTER", "MIGRATION", "STATUS", "ALL"));
 
-    private static final Set<String> ENDED = Set.of("success", "completed", "failed", "canceled", "cancelled");
+    private static final Set<String> FINAL_STATES = Set.of("success", "completed", "failed", "canceled", "cancelled");
 
     private RunningImports() {}
 
     /** Also false if the primary knows neither command, or refuses them. */
     static boolean existAt(SourceNodes nodes, String shard) throws RetryLaterException, InterruptedException {
-        for (CommandWords question : QUESTIONS) {
-            for (Reply move : nodes.of(shard).askOrError(question).elements()) {
-                if (isRunningImport(move)) {
+        for (RespCommand command : STATUS_COMMANDS) {
+            for (Reply migration :
+                    nodes.connectionTo(shard).callOrError(command).elements()) {
+                if (isRunningImport(migration)) {
                     return true;
                 }
             }
@@ -30,8 +31,10 @@ final class RunningImports {
         return false;
     }
 
-    private static boolean isRunningImport(Reply move) {
-        String state = move.field("state").string();
-        return "import".equalsIgnoreCase(move.field("operation").string()) && state != null && !ENDED.contains(state);
+    private static boolean isRunningImport(Reply migration) {
+        String state = migration.field("state").string();
+        return "import".equalsIgnoreCase(migration.field("operation").string())
+                && state != null
+                && !FINAL_STATES.contains(state);
     }
 }

@@ -3,19 +3,20 @@ package dev.lockstep.sync.internal.psync;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.apply.TargetCommand;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.RespBytes;
-import dev.lockstep.sync.internal.sink.SlotCheckpoint;
-import dev.lockstep.sync.internal.sink.StuckKeys;
-import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.command.RespBuffer;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.sink.LargeKeyFailures;
+import dev.lockstep.sync.internal.sink.SlotCheckpoint;
+import dev.lockstep.sync.internal.sink.TargetNode;
 import io.netty.buffer.ByteBuf;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes one transaction for a slot, and interprets its replies.
+ * Encodes one MULTI/EXEC transaction for a target slot, with the replicated commands and the slot's checkpoint (its stream offset), and
+ * interprets the replies.
  *
  * <p>One thread writes it. It then receives the replies on the connection's event loop.
  */
@@ -32,20 +33,20 @@ final class SentTransaction implements Consumer<Reply> {
     private static final byte[] HSET = ascii("*4\r\n$4\r\nHSET\r\n");
 
     /**
-     * How a transaction ended. It was committed if there is neither a refusal nor trouble.
+     * The result of a transaction. It was committed if both errors are null.
      *
      * @param refusal why nothing of it was executed
-     * @param trouble it was executed, but a SELECT or the checkpoint failed
+     * @param execError it was executed, but a SELECT or the checkpoint failed
      */
-    record Ending(
+    record TransactionOutcome(
             ApplyQueue.Transaction transaction,
             Reply.@Nullable Failure refusal,
-            @Nullable String trouble) {}
+            @Nullable String execError) {}
 
     private final ApplyQueue.Transaction transaction;
-    private final KeysInDoubt doubts;
-    private final Consumer<Ending> ended;
-    private final int replies;
+    private final SuspectKeys suspectKeys;
+    private final Consumer<TransactionOutcome> onComplete;
+    private final int replyCount;
     private final long bytes;
     private Runnable whenAnswered = () -> {};
 
@@ -54,22 +55,24 @@ final class SentTransaction implements Consumer<Reply> {
     private Reply.@Nullable Failure failure;
 
     /**
-     * @param doubts learns of each command that had another effect than at the source, before the transaction ends
-     * @param ended called on the event loop
+     * @param suspectKeys learns of each command that had another effect than at the source, before the transaction ends
+     * @param onComplete called on the event loop
      */
-    SentTransaction(ApplyQueue.Transaction transaction, KeysInDoubt doubts, Consumer<Ending> ended) {
+    SentTransaction(
+            ApplyQueue.Transaction transaction, SuspectKeys suspectKeys, Consumer<TransactionOutcome> onComplete) {
         this.transaction = transaction;
-        this.doubts = doubts;
-        this.ended = ended;
+        this.suspectKeys = suspectKeys;
+        this.onComplete = onComplete;
+        // MULTI, the checkpoint's HSET, and EXEC
         int count = 3;
         int database = 0;
         long length = FRAME_BYTES;
         for (TargetCommand command : transaction.commands()) {
-            length += command.words().encodedBytes();
+            length += command.args().maxEncodedBytes();
             count += command.database() == database ? 1 : 2;
             database = command.database();
         }
-        this.replies = count + (database == 0 ? 0 : 1);
+        this.replyCount = count + (database == 0 ? 0 : 1);
         this.bytes = length;
     }
 
@@ -78,19 +81,19 @@ final class SentTransaction implements Consumer<Reply> {
         return bytes;
     }
 
-    /** Notes at its node that it is large, if it is. A server counts the commands of a transaction together. */
-    void carryIfLarge(TargetNode primary) {
-        if (bytes < StuckKeys.LARGE_BYTES) {
+    /** Registers it at its node as a large write, if it is one. A server counts the commands of a transaction together. */
+    void trackIfLarge(TargetNode primary) {
+        if (bytes < LargeKeyFailures.LARGE_BYTES) {
             return;
         }
         long size = 0;
         TargetCommand largest = null;
         for (TargetCommand command : transaction.commands()) {
-            size += command.bytes();
-            largest = largest == null || command.bytes() > largest.bytes() ? command : largest;
+            size += command.sizeBytes();
+            largest = largest == null || command.sizeBytes() > largest.sizeBytes() ? command : largest;
         }
-        if (largest != null && size >= StuckKeys.LARGE_BYTES) {
-            whenAnswered = primary.carry(largest.firstKey(), size);
+        if (largest != null && size >= LargeKeyFailures.LARGE_BYTES) {
+            whenAnswered = primary.trackLargeWrite(largest.firstKey(), size);
         }
     }
 
@@ -99,34 +102,34 @@ final class SentTransaction implements Consumer<Reply> {
     }
 
     /** How many replies there will be. */
-    int replies() {
-        return replies;
+    int replyCount() {
+        return replyCount;
     }
 
     /**
-     * Appends the requests, as {@link CommandWords#writeTo(RespBytes, ByteBuf)} does. The connection must have database 0 selected, and
+     * Appends the requests, as {@link RespCommand#writeTo(RespBuffer, ByteBuf)} does. The connection must have database 0 selected, and
      * has it again afterwards.
      *
-     * @param checkpoint what stands before the offset in the text of a {@link SlotCheckpoint}
+     * @param checkpointPrefix what stands before the offset in the text of a {@link SlotCheckpoint}
      */
-    void writeTo(RespBytes collected, ByteBuf out, byte[] key, byte[] field, byte[] checkpoint) {
-        collected.add(MULTI);
+    void writeTo(RespBuffer collected, ByteBuf out, byte[] key, byte[] field, byte[] checkpointPrefix) {
+        collected.writeBytes(MULTI);
         int database = 0;
         for (TargetCommand command : transaction.commands()) {
             if (command.database() != database) {
                 database = command.database();
-                CommandWords.select(database).writeTo(collected, out);
+                RespCommand.select(database).writeTo(collected, out);
             }
-            command.words().writeTo(collected, out);
+            command.args().writeTo(collected, out);
         }
         if (database != 0) {
-            CommandWords.select(0).writeTo(collected, out);
+            RespCommand.select(0).writeTo(collected, out);
         }
-        collected.add(HSET);
-        collected.bulk(key, 0, key.length);
-        collected.bulk(field, 0, field.length);
-        collected.bulk(checkpoint, transaction.end());
-        collected.add(EXEC);
+        collected.writeBytes(HSET);
+        collected.writeBulk(key, 0, key.length);
+        collected.writeBulk(field, 0, field.length);
+        collected.writeBulk(checkpointPrefix, transaction.endOffset());
+        collected.writeBytes(EXEC);
     }
 
     @Override
@@ -134,40 +137,41 @@ final class SentTransaction implements Consumer<Reply> {
         if (reply instanceof Reply.Failure refused && failure == null) {
             failure = refused;
         }
-        if (++received < replies) {
+        if (++received < replyCount) {
             return;
         }
         whenAnswered.run();
         if (failure != null) {
-            ended.accept(new Ending(transaction, failure, null));
+            onComplete.accept(new TransactionOutcome(transaction, failure, null));
         } else if (reply instanceof Reply.Many many) {
-            ended.accept(new Ending(transaction, null, checkResults(many.elements())));
+            onComplete.accept(new TransactionOutcome(transaction, null, checkResults(many.elements())));
         } else {
-            ended.accept(new Ending(transaction, new Reply.Failure("ERR unexpected reply to EXEC: " + reply), null));
+            onComplete.accept(new TransactionOutcome(
+                    transaction, new Reply.Failure("ERR unexpected reply to EXEC: " + reply), null));
         }
     }
 
     /** Reports the commands that differed, and returns what else went wrong; null if nothing did. */
     private @Nullable String checkResults(List<Reply> results) {
-        if (results.size() != replies - 2) {
-            return "it had " + results.size() + " answers; expected " + (replies - 2);
+        if (results.size() != replyCount - 2) {
+            return "it had " + results.size() + " answers; expected " + (replyCount - 2);
         }
-        String trouble = null;
-        int at = 0;
+        String execError = null;
+        int index = 0;
         int database = 0;
         for (TargetCommand command : transaction.commands()) {
             if (command.database() != database) {
                 database = command.database();
-                trouble = results.get(at++) instanceof Reply.Failure why ? why.text() : trouble;
+                execError = results.get(index++) instanceof Reply.Failure error ? error.text() : execError;
             }
-            TargetCommand.Mismatch mismatch = command.mismatch(results.get(at++));
+            TargetCommand.Mismatch mismatch = command.checkReply(results.get(index++));
             if (mismatch != null) {
-                doubts.report(command, mismatch);
+                suspectKeys.reportMismatch(command, mismatch);
             }
         }
-        for (; at < results.size(); at++) {
-            trouble = results.get(at) instanceof Reply.Failure why ? why.text() : trouble;
+        for (; index < results.size(); index++) {
+            execError = results.get(index) instanceof Reply.Failure error ? error.text() : execError;
         }
-        return trouble;
+        return execError;
     }
 }

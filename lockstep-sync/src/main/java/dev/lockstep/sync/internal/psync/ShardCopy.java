@@ -4,23 +4,23 @@ import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.copier.CopyThread;
 import dev.lockstep.sync.internal.copier.ShardProgress;
-import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.MemoryBudget;
-import dev.lockstep.sync.internal.sink.ShardRecord;
-import dev.lockstep.sync.internal.sink.Sweep;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.sync.internal.server.SlotView;
-import dev.lockstep.sync.internal.source.AbandonmentWatcher;
-import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.MemoryBudget;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.sync.internal.sink.TargetSweep;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
+import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.util.BitSet;
@@ -32,42 +32,43 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The copy of one source shard: a full copy if need be, then its stream, until it is stopped. Runs on a thread of its own.
+ * Copies one source shard on its own thread: a full copy if needed, then its replication stream, until it is stopped. The data comes from
+ * the spool, an on-disk buffer. Each session runs until a failure, and the next one resumes from the record in the target. The phases are:
  *
- * <pre>
- * COPY      → CATCH_UP   the snapshot has been copied, and the keys that it lacks are removed
- * CATCH_UP  → LIVE       see {@link LiveDecision}, also for BEHIND
- * any       → DIVERGED   a key that is known to differ cannot be copied by itself
- * any       → COPY       the source, or the spool, cannot continue from the target's offset; the target has diverged
- * </pre>
+ * <ul>
+ *   <li>COPY to CATCH_UP: the snapshot has been copied, and the keys that it lacks are removed.
+ *   <li>CATCH_UP or BEHIND to LIVE: the copy has caught up; see {@link LiveDecision}.
+ *   <li>Any to DIVERGED: a key that is known to differ cannot be copied by itself.
+ *   <li>Any to COPY: the source or the spool cannot continue from the target's offset, or the target has diverged.
+ * </ul>
  */
 final class ShardCopy extends CopyThread {
     private static final Logger LOG = LoggerFactory.getLogger(ShardCopy.class);
-    private static final int MOST_DIVERGENCES = 3;
+    private static final int MAX_DIVERGENCES = 3;
 
     private final int shardNumber;
     private final String shard;
     private final ServerAccess access;
     private final AbandonmentWatcher abandonment;
-    private final ShardArrival source;
+    private final ShardReceiver source;
     private final CopyContext context;
     private final ShardProgress progress;
     private final SourceReader reader;
-    private final KeysInDoubt doubts;
-    private final CheckBarrier barrier;
+    private final SuspectKeys suspectKeys;
+    private final SnapshotCheckBarrier barrier;
     private final ExpiryTable expiries;
 
-    /** Null if the source has no slots. */
-    private final @Nullable Custody custody;
+    /** Which shard's stream carries the writes of each slot. Null if the source is not a cluster. */
+    private final @Nullable SlotCoverage coverage;
 
     /** Why the target is known to differ, until that has been written there. */
-    private final AtomicReference<@Nullable String> diverged = new AtomicReference<>();
+    private final AtomicReference<@Nullable String> divergenceReason = new AtomicReference<>();
 
     /** What the full copy waits for at the barrier; empty if it does not wait. */
-    private volatile String awaiting = "";
+    private volatile String barrierWaitReason = "";
 
     private int divergences;
-    private volatile String stall = "";
+    private volatile String stallReason = "";
 
     private final StreamFollower.Owner followerOwner = new StreamFollower.Owner() {
         @Override
@@ -76,40 +77,42 @@ final class ShardCopy extends CopyThread {
         }
 
         @Override
-        public void diverged(String why) {
-            diverged.compareAndSet(null, why);
+        public void onDiverged(String reason) {
+            divergenceReason.compareAndSet(null, reason);
         }
 
         @Override
-        public void inStep() {
+        public void onCaughtUp() {
             divergences = 0;
         }
 
         @Override
-        public void stalled(String why) {
-            if (!why.equals(stall)) {
+        public void onStalled(String reason) {
+            if (!reason.equals(stallReason)) {
                 LOG.debug(
-                        "Source shard {} is {}", shardNumber, why.isEmpty() ? "no longer stalled" : "stalled: " + why);
+                        "Source shard {} is {}",
+                        shardNumber,
+                        reason.isEmpty() ? "no longer stalled" : "stalled: " + reason);
             }
-            stall = why;
+            stallReason = reason;
         }
     };
 
     /**
      * @param shardNumber the number of the shard's record in the target
      * @param source is closed by {@link #release}
-     * @param custody null if the source has no slots
+     * @param coverage null if the source has no slots
      */
     ShardCopy(
             int shardNumber,
             String shard,
             ServerAccess access,
             AbandonmentWatcher abandonment,
-            ShardArrival source,
+            ShardReceiver source,
             CopyContext context,
             CopyEvents events,
-            CheckBarrier barrier,
-            @Nullable Custody custody) {
+            SnapshotCheckBarrier barrier,
+            @Nullable SlotCoverage coverage) {
         super("lockstep-copy-" + shardNumber, "Source shard " + shardNumber);
         this.shardNumber = shardNumber;
         this.shard = shard;
@@ -118,12 +121,14 @@ final class ShardCopy extends CopyThread {
         this.source = source;
         this.context = context;
         this.barrier = barrier;
-        this.custody = custody;
-        this.doubts =
-                new KeysInDoubt(context.selection(), () -> context.memory().share(MemoryBudget.Use.KEYS_IN_DOUBT));
-        this.expiries = new ExpiryTable(context.newHash(), context.memory().share(MemoryBudget.Use.EXPIRY_TIMES));
-        this.progress = new ShardProgress(shard, context::now, events);
-        this.reader = new SourceReader(shard, newNodes(), () -> context.memory().share(MemoryBudget.Use.REPAIRS));
+        this.coverage = coverage;
+        this.suspectKeys = new SuspectKeys(
+                context.selection(), () -> context.memory().bytesPerShard(MemoryBudget.Use.SUSPECT_KEYS));
+        this.expiries =
+                new ExpiryTable(context.newHash(), context.memory().bytesPerShard(MemoryBudget.Use.EXPIRY_TIMES));
+        this.progress = new ShardProgress(shard, context::nowNanos, events);
+        this.reader =
+                new SourceReader(shard, newNodes(), () -> context.memory().bytesPerShard(MemoryBudget.Use.REPAIRS));
     }
 
     int number() {
@@ -137,35 +142,36 @@ final class ShardCopy extends CopyThread {
     private SourceNodes newNodes() {
         return new SourceNodes(
                 access,
-                ServerAccess.READER,
+                ServerAccess.READER_CLIENT_NAME,
                 context.timeout(),
-                context.selection().share());
+                context.selection().assignedSlots());
     }
 
     SyncProgress.Lane progress() {
         // Right after a start no stream has arrived, so only the primary's offset shows the lag.
-        Position written = ShardNodes.position(access.shard(shard));
-        boolean isOfOtherHistory = written != null && !written.history().equals(source.history());
-        long sourceOffset = written == null || isOfOtherHistory ? 0 : written.offset();
-        progress.sourceHasWritten(sourceOffset);
-        return progress.now(sourceOffset, phase -> hindrance(phase, isOfOtherHistory), stall);
+        Position sourcePosition = ShardNodes.position(access.shard(shard));
+        boolean hasOtherReplicationId =
+                sourcePosition != null && !sourcePosition.history().equals(source.replicationId());
+        long sourceOffset = sourcePosition == null || hasOtherReplicationId ? 0 : sourcePosition.offset();
+        progress.onSourceOffset(sourceOffset);
+        return progress.toLane(sourceOffset, phase -> blockedReason(phase, hasOtherReplicationId), stallReason);
     }
 
-    private String hindrance(SyncProgress.Phase phase, boolean isOfOtherHistory) {
-        String missing = source.whyNothingArrives(phase);
-        String waits = awaiting;
-        if (!waits.isEmpty()) {
-            return missing.isEmpty() ? waits : waits + "; " + missing;
+    private String blockedReason(SyncProgress.Phase phase, boolean hasOtherReplicationId) {
+        String receiveProblem = source.stallReason(phase);
+        String waitReason = barrierWaitReason;
+        if (!waitReason.isEmpty()) {
+            return receiveProblem.isEmpty() ? waitReason : waitReason + "; " + receiveProblem;
         }
-        return missing.isEmpty() && isOfOtherHistory && phase == SyncProgress.Phase.LIVE
+        return receiveProblem.isEmpty() && hasOtherReplicationId && phase == SyncProgress.Phase.LIVE
                 ? "the source has begun another history"
-                : missing;
+                : receiveProblem;
     }
 
     /** Reports why this copy, which has been stopped, is not restarted yet. */
-    void hindered(String why) {
-        progress.phase(ShardRecord.Phase.DIVERGED);
-        setback(why);
+    void reportBlocked(String reason) {
+        progress.setPhase(ShardRecord.Phase.DIVERGED);
+        reportTransientFailure(reason);
     }
 
     /** Frees the spool, once the thread has ended. */
@@ -174,26 +180,26 @@ final class ShardCopy extends CopyThread {
     }
 
     @Override
-    protected List<ShardProgress> shards() {
+    protected List<ShardProgress> shardProgress() {
         return List.of(progress);
     }
 
     @Override
-    protected long achieved() {
-        return progress.applied();
+    protected long progressCounter() {
+        return progress.progressCounter();
     }
 
     /** If the order between the streams is lost, it only records that. {@code ShardSupervisor} then restarts all shards. */
     @Override
-    protected void ended(@Nullable RuntimeException why) {
+    protected void onExit(@Nullable RuntimeException reason) {
         reader.close();
-        if (!(why instanceof SlotsMovedException)) {
-            super.ended(why);
-        } else if (custody == null) {
-            super.ended(new OperatorNeededException(String.valueOf(why.getMessage()), why));
+        if (!(reason instanceof SlotsMovedException)) {
+            super.onExit(reason);
+        } else if (coverage == null) {
+            super.onExit(new OperatorNeededException(String.valueOf(reason.getMessage()), reason));
         } else {
-            setback(String.valueOf(why.getMessage()));
-            custody.loseOrder(String.valueOf(why.getMessage()));
+            reportTransientFailure(String.valueOf(reason.getMessage()));
+            coverage.markOrderLost(String.valueOf(reason.getMessage()));
         }
     }
 
@@ -204,23 +210,23 @@ final class ShardCopy extends CopyThread {
             CopySession session =
                     CopySession.open(shardNumber, source, reader, context, primaries, this::ownedSlots, progress);
             TargetStore store = session.store();
-            ShardRecord record = store.record(shardNumber);
-            if (record != null && diverged.get() != null) {
+            ShardRecord record = store.readShardRecord(shardNumber);
+            if (record != null && divergenceReason.get() != null) {
                 markDiverged(store, record);
-                record = store.record(shardNumber);
+                record = store.readShardRecord(shardNumber);
             }
             try {
                 resume(session, record, nodes);
             } catch (RetryLaterException e) {
-                throw primaries.blameLargeWrite(e);
+                throw primaries.attributeToLargeWrite(e);
             } catch (DivergenceException e) {
-                diverged.compareAndSet(null, e.getMessage());
-                progress.phase(ShardRecord.Phase.DIVERGED);
-                ShardRecord now = store.record(shardNumber);
-                if (now != null) {
-                    markDiverged(store, now);
+                divergenceReason.compareAndSet(null, e.getMessage());
+                progress.setPhase(ShardRecord.Phase.DIVERGED);
+                ShardRecord current = store.readShardRecord(shardNumber);
+                if (current != null) {
+                    markDiverged(store, current);
                 } else {
-                    diverged.set(null); // the target has no record to invalidate
+                    divergenceReason.set(null); // the target has no record to invalidate
                 }
                 throw new RetryLaterException("the copy differs: " + e.getMessage());
             }
@@ -228,23 +234,23 @@ final class ShardCopy extends CopyThread {
             throw CopySession.unusableSpool(shardNumber, e);
         } finally {
             forbidInterrupt();
-            if (custody != null) {
-                custody.applied(shardNumber, -1, true);
+            if (coverage != null) {
+                coverage.setAppliedOffset(shardNumber, -1, true);
             }
         }
     }
 
     /** Marks the record as diverged, which forces a new full copy. */
     private void markDiverged(TargetStore store, ShardRecord record) throws RetryLaterException, InterruptedException {
-        String why = String.valueOf(diverged.get());
-        store.write(record.in(ShardRecord.Phase.DIVERGED));
-        diverged.set(null);
-        if (++divergences > MOST_DIVERGENCES) {
+        String reason = String.valueOf(divergenceReason.get());
+        store.write(record.withPhase(ShardRecord.Phase.DIVERGED));
+        divergenceReason.set(null);
+        if (++divergences > MAX_DIVERGENCES) {
             throw new OperatorNeededException(
-                    "Source shard " + shardNumber + " was copied from scratch " + MOST_DIVERGENCES
-                            + " times, and differs again: " + why + ". Does somebody else write to the target?");
+                    "Source shard " + shardNumber + " was copied from scratch " + MAX_DIVERGENCES
+                            + " times, and differs again: " + reason + ". Does somebody else write to the target?");
         }
-        LOG.warn("Source shard {} is copied anew: {}", shardNumber, why);
+        LOG.warn("Source shard {} is copied anew: {}", shardNumber, reason);
     }
 
     private void resume(CopySession session, @Nullable ShardRecord latest, SourceNodes nodes)
@@ -252,13 +258,15 @@ final class ShardCopy extends CopyThread {
         TargetStore store = session.store();
         ShardRecord stored = latest;
         if (latest == null || latest.phase() == ShardRecord.Phase.DIVERGED) {
-            session.evictions().awaitEnd(); // before the source makes a snapshot
+            session.evictions().requireEvictionStopped(); // before the source makes a snapshot
         } else {
             session.evictions().check();
-            stored = store.watch(latest).check();
+            stored = store.watchCanaries(latest).check();
         }
         ShardRecordWriter recordWriter = new ShardRecordWriter(session, stored);
-        ShardGate gate = custody == null ? null : new ShardGate(session, recordWriter, custody, nodes, this::isStopped);
+        SlotMigrationCoordinator gate = coverage == null
+                ? null
+                : new SlotMigrationCoordinator(session, recordWriter, coverage, nodes, this::isStopped);
         SlotTakeover takeover = gate == null || ownedSlots().isEmpty() ? null : gate.takeover();
         if (takeover != null && (stored == null || stored.phase() == ShardRecord.Phase.DIVERGED)) {
             takeover.checkSlotsStable(); // before the source makes a snapshot
@@ -266,58 +274,58 @@ final class ShardCopy extends CopyThread {
             gate.takeover().checkNoImport();
         }
         allowInterrupt();
-        Map<Integer, Long> applied = stored == null ? Map.of() : store.checkpoints(stored);
-        ShardArrival.Resumed resumed = source.resume(
+        Map<Integer, Long> checkpoints = stored == null ? Map.of() : store.readCheckpoints(stored);
+        ShardReceiver.Resumed resumed = source.resume(
                 stored,
-                applied.values().stream().mapToLong(Long::longValue).max().orElse(-1));
+                checkpoints.values().stream().mapToLong(Long::longValue).max().orElse(-1));
         Generation generation = resumed.generation();
         LOG.debug(
                 "Source shard {} ({}) resumes with {}: phase in the target {}, spool {}",
                 shardNumber,
                 shard,
-                resumed.how(),
+                resumed.decision(),
                 stored == null ? "none" : stored.phase(),
                 generation);
-        try (ShardFullCopy full = new ShardFullCopy(session, generation)) {
-            if (resumed.how().startsOver()) {
+        try (ShardFullCopy fullCopy = new ShardFullCopy(session, generation)) {
+            if (resumed.decision().startsOver()) {
                 if (takeover != null) {
                     takeover.checkSlotsStable();
                 }
-                full.announce();
-                check(session, generation, stored);
-                full.begin(recordWriter, doubts);
+                fullCopy.requestPreexistingKeys();
+                checkSnapshot(session, generation, stored);
+                fullCopy.begin(recordWriter, suspectKeys);
                 expiries.clear();
             } else {
-                barrier.follows(shardNumber, () -> source.isStreaming() || source.isSpoolFull());
+                barrier.onStreamResumed(shardNumber, () -> source.isStreaming() || source.isSpoolFull());
             }
-            source.use(generation);
+            source.activate(generation);
             store.markRunning();
             if (gate != null) {
                 gate.setGeneration(generation);
             }
             if (recordWriter.phase() == ShardRecord.Phase.COPY) {
                 if (gate == null || takeover != null) {
-                    full.run(recordWriter, gate == null ? null : ownedSlots());
+                    fullCopy.run(recordWriter, gate == null ? null : ownedSlots());
                 } else {
-                    BitSet taken = join(session, recordWriter, gate);
-                    full.run(recordWriter, taken);
-                    gate.takeover().checkKept(taken);
+                    BitSet ownedOrImporting = prepareNewShard(session, recordWriter, gate);
+                    fullCopy.run(recordWriter, ownedOrImporting);
+                    gate.takeover().checkSlotsKept(ownedOrImporting);
                 }
             }
             forbidInterrupt();
             new StreamFollower(session, recordWriter, generation, gate, followerOwner)
                     .run(
-                            doubts,
+                            suspectKeys,
                             expiries,
-                            full.expiring(),
+                            fullCopy.expiringKeys(),
                             new FlushGuard(session, generation, abandonment, () -> access.shard(shard)));
         } catch (IOException e) {
-            throw session.unreadable(generation, e);
+            throw session.spoolReadFailure(generation, e);
         }
     }
 
     /** Returns when the snapshot may replace the target's keys. */
-    private void check(CopySession session, Generation generation, @Nullable ShardRecord stored)
+    private void checkSnapshot(CopySession session, Generation generation, @Nullable ShardRecord stored)
             throws RetryLaterException, InterruptedException {
         abandonment.checkNotAbandoned(); // the snapshot may follow a flush
         SnapshotChecks checks = new SnapshotChecks(session, generation, barrier);
@@ -325,26 +333,26 @@ final class ShardCopy extends CopyThread {
         checks.run(stored);
         LOG.debug("Source shard {} waits until the snapshots of all shards are checked", shardNumber);
         try {
-            checks.awaitOtherShards(why -> awaiting = why);
+            checks.awaitOtherShards(reason -> barrierWaitReason = reason);
         } finally {
-            awaiting = "";
+            barrierWaitReason = "";
         }
     }
 
     /** Prepares the target for the snapshot of a new shard, and returns the slots that the shard owns or imports. */
-    private BitSet join(CopySession session, ShardRecordWriter recordWriter, ShardGate gate)
+    private BitSet prepareNewShard(CopySession session, ShardRecordWriter recordWriter, SlotMigrationCoordinator gate)
             throws RetryLaterException, InterruptedException {
-        SlotView slots = gate.takeover().join();
-        if (recordWriter.record().copiedTo() == 0 && !slots.owned().isEmpty()) {
+        SlotView slots = gate.takeover().awaitOtherShards();
+        if (recordWriter.record().snapshotPosition() == 0 && !slots.owned().isEmpty()) {
             // After it has moved whole slots at once, Redis does not replicate the removal of their keys.
             // So the target still has them all, although the new owner may have deleted some since.
-            new Sweep(session.primaries(), slots.owned(), context.selection()).all(-1);
+            new TargetSweep(session.primaries(), slots.owned(), context.selection()).deleteAll(-1);
         }
-        return slots.taken();
+        return slots.ownedOrImporting();
     }
 
     /** The slots that the shard's stream covers now; all if the source has none. */
     private BitSet ownedSlots() {
-        return custody == null ? SlotSets.all() : custody.slots(shardNumber);
+        return coverage == null ? SlotSets.all() : coverage.slots(shardNumber);
     }
 }

@@ -1,23 +1,23 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.apply.LargeValues;
-import dev.lockstep.sync.internal.apply.SnapshotCopy;
-import dev.lockstep.sync.internal.apply.SnapshotKeys;
+import dev.lockstep.sync.internal.apply.LargeValueWriter;
+import dev.lockstep.sync.internal.apply.SnapshotCopier;
+import dev.lockstep.sync.internal.apply.SnapshotInspector;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.key.KeyHashes;
+import dev.lockstep.sync.internal.key.KeyHashSet;
+import dev.lockstep.sync.internal.rdb.ModuleData;
 import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.FormerKeys;
-import dev.lockstep.sync.internal.sink.Libraries;
+import dev.lockstep.sync.internal.sink.FunctionLibraries;
+import dev.lockstep.sync.internal.sink.PreexistingKeys;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.SharedLibraries;
 import dev.lockstep.sync.internal.sink.TargetRefusedException;
-import dev.lockstep.sync.internal.rdb.ModuleData;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.KeyList;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.spool.StreamStart;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
@@ -32,49 +32,50 @@ import org.jspecify.annotations.Nullable;
 /** Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Confined to one thread. */
 final class ShardFullCopy implements AutoCloseable {
 
-    private static final long MARK_EVERY = TimeUnit.SECONDS.toNanos(2);
+    private static final long CHECKPOINT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final Generation generation;
     private final CopySession session;
     private final CopyContext context;
-    private final ExpiringKeys expiring;
-    private FormerKeys.@Nullable Request former;
-    private boolean hasListed;
+    private final ExpiringKeys expiringKeys;
+    private PreexistingKeys.@Nullable Request preexistingRequest;
+    private boolean listsExpiringKeys;
 
     ShardFullCopy(CopySession session, Generation generation) {
         this.session = session;
         this.generation = generation;
         this.context = session.context();
-        this.expiring = new ExpiringKeys(session, generation.newKeyList("expiring"));
+        this.expiringKeys = new ExpiringKeys(session, generation.newKeyList("expiring"));
     }
 
     /** Call it before the shard waits for the others, so that one scan of the target serves them all. */
-    void announce() {
-        former = context.formerKeys().request(session.slots().get(), generation.newKeyList("former"));
+    void requestPreexistingKeys() {
+        preexistingRequest = context.preexistingKeys().request(session.slots().get(), generation.newKeyList("former"));
     }
 
     /** Records in the target that a new full copy has begun. The snapshot must have passed the {@link SnapshotChecks}. */
-    void begin(ShardRecordWriter recordWriter, KeysInDoubt doubts) throws RetryLaterException, InterruptedException {
-        context.wipe().runIfDue(session.primaries());
-        session.evictions().begin();
+    void begin(ShardRecordWriter recordWriter, SuspectKeys suspectKeys)
+            throws RetryLaterException, InterruptedException {
+        context.pendingWipe().runIfPending(session.primaries());
+        session.evictions().recordBaseline();
         StreamStart origin = generation.origin();
-        ShardRecord begun = new ShardRecord(
+        ShardRecord initialRecord = new ShardRecord(
                 session.shardNumber(),
                 context.newCopyId(),
                 ShardRecord.Phase.COPY,
-                origin.history(),
+                origin.replicationId(),
                 origin.offset(),
                 0,
                 0,
                 0,
                 generation.id(),
                 SlotRange.of(session.slots().get()));
-        session.store().watch(begun).write();
-        recordWriter.write(begun);
-        doubts.forgetAll();
-        DoubtStore stored = session.doubtStore();
-        stored.forget(stored.read());
-        session.replicated().await();
+        session.store().watchCanaries(initialRecord).write();
+        recordWriter.write(initialRecord);
+        suspectKeys.clear();
+        SuspectKeyStore suspectKeyStore = session.suspectKeyStore();
+        suspectKeyStore.remove(suspectKeyStore.read());
+        session.replicaWait().await();
     }
 
     /**
@@ -85,131 +86,134 @@ final class ShardFullCopy implements AutoCloseable {
     void run(ShardRecordWriter recordWriter, @Nullable BitSet ownSlots)
             throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
-        session.progress().phase(record.phase());
+        session.progress().setPhase(record.phase());
         SnapshotFile snapshot = generation.snapshot();
         if (snapshot == null) {
             throw new IllegalStateException("The snapshot is gone before it was carried over");
         }
-        new LargeValues(session.primaries(), context.selection())
+        new LargeValueWriter(session.primaries(), context.selection())
                 .removeLeftovers(session.slots().get()::get);
-        SnapshotCopy copy = new SnapshotCopy(
+        SnapshotCopier copy = new SnapshotCopier(
                 snapshot,
                 session.primaries(),
                 context.targetFormat(),
                 context.databases(),
                 context.selection(),
-                context.losses(),
-                context.leftOut());
-        KeyList before = formerKeys();
+                context.allowedLosses(),
+                context.warnings());
+        KeyList preexisting = preexistingKeys();
         // An empty target will have no keys to remove.
-        boolean isEmpty = (before != null && before.isComplete())
-                ? before.isEmpty()
-                : session.sweep().findsNothing();
+        boolean isEmpty = (preexisting != null && preexisting.isComplete())
+                ? preexisting.isEmpty()
+                : session.sweep().isKnownEmpty();
         // The only shard of a source finds its keys with one scan, and needs no list.
-        hasListed = session.slots().get().equals(ownSlots);
+        listsExpiringKeys = session.slots().get().equals(ownSlots);
         Observer observer =
                 new Observer(copy, snapshot, recordWriter, ownSlots, isEmpty ? null : context.newBoundedKeySet());
-        copyFrom(copy, snapshot, record.copiedTo(), observer);
-        copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
-        session.progress().snapshot(snapshot.length(), snapshot.length(), copy.keys());
-        KeyHashes present = observer.present;
-        if (present != null) {
-            removeAllBut(present);
-            while (present.nextPart()) {
-                new SnapshotKeys(snapshot).forEach(observer::collect);
-                removeAllBut(present);
+        copyFrom(copy, snapshot, record.snapshotPosition(), observer);
+        copy.facts().skippedModuleTypes().forEach(type -> context.warnings().accept(ModuleData.notCopiedWarning(type)));
+        session.progress().onSnapshotProgress(snapshot.length(), snapshot.length(), copy.keysRead());
+        KeyHashSet snapshotKeys = observer.snapshotKeys;
+        if (snapshotKeys != null) {
+            deleteAllExcept(snapshotKeys);
+            // If the keys' hashes do not fit into memory at once, each partition needs its own pass.
+            while (snapshotKeys.nextPartition()) {
+                new SnapshotInspector(snapshot).forEach(observer::collect);
+                deleteAllExcept(snapshotKeys);
             }
         }
-        if (former != null) {
-            former.close();
+        if (preexistingRequest != null) {
+            preexistingRequest.close();
         }
-        if (!context.own().isNamed() && context.options().member.isOnly()) { // others may have brought a library
+        // another copy or process may have loaded a library
+        if (!context.metadataKeys().isNamed() && context.options().member.isOnly()) {
             context.libraries()
-                    .copied(
+                    .onSnapshotCopied(
                             session.shardNumber(),
                             observer.libraries,
                             session.primaries().connections());
         }
         int database = copy.facts().streamDatabase();
-        recordWriter.writeSafely(record.copiedTo(0)
-                .at(record.history(), record.offset(), database)
-                .in(ShardRecord.Phase.CATCH_UP));
+        recordWriter.writeDurably(record.withSnapshotPosition(0)
+                .withPosition(record.replicationId(), record.offset(), database)
+                .withPhase(ShardRecord.Phase.CATCH_UP));
     }
 
-    /** The keys that the target had in the shard's slots before this copy; null if nobody has looked. */
-    private @Nullable KeyList formerKeys() throws RetryLaterException, InterruptedException {
-        return former == null || !former.isFor(session.slots().get())
+    /** The keys that the target had in the shard's slots before this copy; null if they were not listed. */
+    private @Nullable KeyList preexistingKeys() throws RetryLaterException, InterruptedException {
+        return preexistingRequest == null
+                        || !preexistingRequest.isFor(session.slots().get())
                 ? null
-                : former.await(session.primaries(), () -> session.check(generation));
+                : preexistingRequest.await(session.primaries(), () -> session.checkHealth(generation));
     }
 
-    private void removeAllBut(KeyHashes present) throws RetryLaterException, InterruptedException {
-        KeyList before = formerKeys();
-        if (before != null) {
-            session.sweep().allBut(present, before);
+    private void deleteAllExcept(KeyHashSet snapshotKeys) throws RetryLaterException, InterruptedException {
+        KeyList preexisting = preexistingKeys();
+        if (preexisting != null) {
+            session.sweep().deleteAllExcept(snapshotKeys, preexisting);
         } else {
-            session.sweep().allBut(present);
+            session.sweep().deleteAllExcept(snapshotKeys);
         }
     }
 
     /** The keys of the snapshot that expire. The list is not complete unless {@link #run} has read them. */
-    ExpiringKeys expiring() {
-        if (!hasListed) {
-            expiring.close();
+    ExpiringKeys expiringKeys() {
+        if (!listsExpiringKeys) {
+            expiringKeys.close();
         }
-        return expiring;
+        return expiringKeys;
     }
 
     @Override
     public void close() {
-        expiring.close();
-        if (former != null) {
-            former.close();
+        expiringKeys.close();
+        if (preexistingRequest != null) {
+            preexistingRequest.close();
         }
     }
 
-    private void copyFrom(SnapshotCopy copy, SnapshotFile snapshot, long mark, Observer observer)
+    private void copyFrom(SnapshotCopier copy, SnapshotFile snapshot, long resumePosition, Observer observer)
             throws RetryLaterException, InterruptedException, IOException {
         try {
-            copy.run(mark, observer);
+            copy.run(resumePosition, observer);
         } catch (TargetRefusedException e) {
             throw new OperatorNeededException(
-                    new SnapshotKeys(snapshot).refusalAt(e.place(), String.valueOf(e.getMessage())), e);
+                    new SnapshotInspector(snapshot).describeErrorAt(e.position(), String.valueOf(e.getMessage())), e);
         } catch (OperatorNeededException e) {
             throw session.discardSnapshot(generation, e);
         }
     }
 
     /** Collects the keys and libraries of the snapshot, and records how far it has been copied. */
-    private final class Observer implements SnapshotCopy.Watch {
-        private final SnapshotCopy copy;
+    private final class Observer implements SnapshotCopier.Callbacks {
+        private final SnapshotCopier copy;
         private final SnapshotFile snapshot;
         private final ShardRecordWriter recordWriter;
         private final @Nullable BitSet ownSlots;
-        private final @Nullable KeyHashes present;
+        private final @Nullable KeyHashSet snapshotKeys;
         private final Set<@Nullable String> libraries = new HashSet<>();
-        private long writtenAt = context.now();
+        private long lastCheckpointNanos = context.nowNanos();
 
         Observer(
-                SnapshotCopy copy,
+                SnapshotCopier copy,
                 SnapshotFile snapshot,
                 ShardRecordWriter recordWriter,
                 @Nullable BitSet ownSlots,
-                @Nullable KeyHashes present) {
+                @Nullable KeyHashSet snapshotKeys) {
             this.copy = copy;
             this.snapshot = snapshot;
             this.recordWriter = recordWriter;
             this.ownSlots = ownSlots;
-            this.present = present;
+            this.snapshotKeys = snapshotKeys;
         }
 
         @Override
-        public boolean present(int database, ByteBuffer key) {
+        public boolean acceptKey(int database, ByteBuffer key) {
             boolean isCopied = collect(database, key.duplicate());
-            if (isCopied && hasListed && copy.keyExpires()) {
-                DatabaseKey atTarget = context.selection().atTarget(new DatabaseKey(database, key));
-                if (!atTarget.isOwn()) {
-                    expiring.add(atTarget);
+            if (isCopied && listsExpiringKeys && copy.currentKeyExpires()) {
+                DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
+                if (!atTarget.isMetadataKey()) {
+                    expiringKeys.add(atTarget);
                 }
             }
             return isCopied;
@@ -218,28 +222,28 @@ final class ShardFullCopy implements AutoCloseable {
         private boolean collect(int database, ByteBuffer key) {
             // Leftover keys of a slot that the shard does not own are not its data.
             boolean isInOwnSlot = ownSlots == null || ownSlots.get(KeySlot.of(key));
-            if (isInOwnSlot && present != null) {
-                DatabaseKey atTarget = context.selection().atTarget(new DatabaseKey(database, key));
-                present.add(atTarget.database(), atTarget.name());
+            if (isInOwnSlot && snapshotKeys != null) {
+                DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
+                snapshotKeys.add(atTarget.database(), atTarget.name());
             }
             return isInOwnSlot;
         }
 
         @Override
-        public void library(byte @Nullable [] code) throws RetryLaterException, InterruptedException {
-            libraries.add(code == null ? null : Libraries.name(new String(code, StandardCharsets.UTF_8)));
+        public void onLibrary(byte @Nullable [] code) throws RetryLaterException, InterruptedException {
+            libraries.add(code == null ? null : FunctionLibraries.parseName(new String(code, StandardCharsets.UTF_8)));
             if (code != null) {
-                SharedLibraries.admit(session.primaries(), code);
+                SharedLibraries.claimLibrary(session.primaries(), code);
             }
         }
 
         @Override
-        public void marked(long place) throws RetryLaterException, InterruptedException {
-            session.check(generation);
-            session.progress().snapshot(place, snapshot.length(), copy.keys());
-            if (context.now() - writtenAt > MARK_EVERY) {
-                recordWriter.writeSafely(recordWriter.record().copiedTo(place));
-                writtenAt = context.now();
+        public void onAcknowledged(long position) throws RetryLaterException, InterruptedException {
+            session.checkHealth(generation);
+            session.progress().onSnapshotProgress(position, snapshot.length(), copy.keysRead());
+            if (context.nowNanos() - lastCheckpointNanos > CHECKPOINT_INTERVAL_NANOS) {
+                recordWriter.writeDurably(recordWriter.record().withSnapshotPosition(position));
+                lastCheckpointNanos = context.nowNanos();
             }
         }
     }

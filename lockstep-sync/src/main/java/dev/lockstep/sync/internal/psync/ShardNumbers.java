@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
@@ -19,16 +19,17 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Matches the source's shards to the target's records, and assigns their slots: a pure decision.
+ * Matches the source's shards to the numbered progress records in the target, and assigns their slots. Pure functions. If several processes
+ * (members) share a copy, each uses its own subset of the numbers.
  *
  * @param shards the shards that have slots, or have had some, by their numbers
- * @param slots the slots that each shard's stream covers
- * @param unknown why the records are useless, so that a new full copy is needed; null if they are usable
+ * @param slots the slots whose writes each shard's replication stream carries
+ * @param mismatchReason why the records are unusable, so that a new full copy is needed; null if they are usable
  */
 record ShardNumbers(
         Map<Integer, Shard> shards,
         Map<Integer, BitSet> slots,
-        @Nullable String unknown) {
+        @Nullable String mismatchReason) {
 
     /** Numbers the shards as if the target had no records. */
     static ShardNumbers fresh(List<Shard> shards, Member member) {
@@ -36,7 +37,7 @@ record ShardNumbers(
     }
 
     /** The least number above this one that the member may give to a shard. */
-    static int after(int number, Member member) {
+    static int nextNumber(int number, Member member) {
         int next = number + 1;
         while (!member.owns(next)) {
             next++;
@@ -44,7 +45,7 @@ record ShardNumbers(
         return next;
     }
 
-    private static ShardNumbers fresh(List<Shard> shards, Member member, @Nullable String why) {
+    private static ShardNumbers fresh(List<Shard> shards, Member member, @Nullable String reason) {
         int number = 0;
         Map<Integer, Shard> numbered = new TreeMap<>();
         Map<Integer, BitSet> slots = new HashMap<>();
@@ -52,16 +53,16 @@ record ShardNumbers(
             if (shard.slots().isEmpty()) {
                 continue; // it has nothing yet
             }
-            number = after(number, member);
+            number = nextNumber(number, member);
             numbered.put(number, shard);
             slots.put(number, SlotRange.toSet(shard.slots()));
         }
-        return new ShardNumbers(numbered, slots, why);
+        return new ShardNumbers(numbered, slots, reason);
     }
 
     /**
-     * Recognises each shard by the history of its stream, else by its slots. A shard without a record is new, and has no slots as
-     * far as the streams have been applied. A recorded shard that is gone may have had writes that never arrived.
+     * Recognises each shard by its replication ID, otherwise by its slots. A shard without a record is new, and has no slots as far as the
+     * streams have been applied. A recorded shard that is gone may have had writes that never arrived.
      */
     static ShardNumbers of(List<Shard> shards, List<ShardRecord> records, Member member) {
         if (records.isEmpty()) {
@@ -71,7 +72,7 @@ record ShardNumbers(
         for (ShardRecord record : records) {
             shards.stream()
                     .filter(shard -> !matched.containsValue(shard)
-                            && ShardNodes.histories(shard).contains(record.history()))
+                            && ShardNodes.replicationIds(shard).contains(record.replicationId()))
                     .findFirst()
                     .ifPresent(shard -> matched.put(record, shard));
         }
@@ -85,16 +86,16 @@ record ShardNumbers(
                 return fresh(
                         shards,
                         member,
-                        "the source has forgotten the shard that had the slots " + text(record.slots()));
+                        "the source has forgotten the shard that had the slots " + formatRanges(record.slots()));
             }
         }
         Map<Integer, Shard> numbered = new TreeMap<>();
         matched.forEach((record, shard) -> numbered.put(record.shardNumber(), shard));
-        int next = after(0, member);
+        int next = nextNumber(0, member);
         for (Shard shard : shards) {
             if (!matched.containsValue(shard) && !shard.slots().isEmpty()) {
                 while (numbered.containsKey(next) || isRecorded(next, records)) {
-                    next = after(next, member);
+                    next = nextNumber(next, member);
                 }
                 numbered.put(next, shard);
             }
@@ -124,7 +125,7 @@ record ShardNumbers(
         return all;
     }
 
-    private static String text(List<SlotRange> slots) {
+    private static String formatRanges(List<SlotRange> slots) {
         return slots.stream().map(range -> range.first() + "-" + range.last()).collect(Collectors.joining(", "));
     }
 

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.topology.SlotRange;
 import java.util.BitSet;
 import java.util.Objects;
@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Writes the target's record of one source shard during one session. Confined to one thread. */
+/** Writes one source shard's progress record to the target, and remembers the latest one. Confined to one thread. */
 final class ShardRecordWriter {
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardRecordWriter.class);
@@ -28,7 +28,7 @@ final class ShardRecordWriter {
         return Objects.requireNonNull(record);
     }
 
-    /** Whether the record says that the target is in step. */
+    /** Whether the record says that the target has caught up. */
     boolean isLive() {
         return record != null && record.phase() == ShardRecord.Phase.LIVE;
     }
@@ -38,25 +38,28 @@ final class ShardRecordWriter {
     }
 
     private void write(ShardRecord next, BitSet owned) throws RetryLaterException, InterruptedException {
-        ShardRecord written = next.owning(SlotRange.of(owned));
+        ShardRecord written = next.withSlots(SlotRange.of(owned));
         record = written;
         session.store().write(written);
     }
 
     /** Writes the record once the replicas have all earlier writes, and waits until they have the record too. */
-    void writeSafely(ShardRecord next) throws RetryLaterException, InterruptedException {
-        session.replicated().await();
+    void writeDurably(ShardRecord next) throws RetryLaterException, InterruptedException {
+        session.replicaWait().await();
         write(next);
-        session.replicated().await();
+        session.replicaWait().await();
     }
 
-    /** Records slots that have moved to the shard. If their keys may have grace, the shard is no longer live. */
-    void gained(BitSet more, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
+    /**
+     * Records slots that have moved to the shard. If a lagging copy may have extended their keys' expiry times by a grace period, the shard
+     * is no longer live.
+     */
+    void addSlots(BitSet addedSlots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
         ShardRecord before = record;
         if (before != null) {
             BitSet all = session.slots().get();
-            all.or(more);
-            write(mayHaveGrace && isLive() ? before.in(ShardRecord.Phase.BEHIND) : before, all);
+            all.or(addedSlots);
+            write(mayHaveGrace && isLive() ? before.withPhase(ShardRecord.Phase.BEHIND) : before, all);
         }
     }
 
@@ -64,10 +67,10 @@ final class ShardRecordWriter {
         return record().phase();
     }
 
-    /** Records a phase as {@link #writeSafely} does. */
-    void become(ShardRecord.Phase phase) throws RetryLaterException, InterruptedException {
+    /** Records a phase as {@link #writeDurably} does. */
+    void writePhase(ShardRecord.Phase phase) throws RetryLaterException, InterruptedException {
         LOG.debug(
                 "Source shard {} records phase {}, and waits for the target's replicas", session.shardNumber(), phase);
-        writeSafely(record().in(phase));
+        writeDurably(record().withPhase(phase));
     }
 }

@@ -1,13 +1,13 @@
 package dev.lockstep.sync.internal.psync;
 
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import java.util.List;
@@ -17,8 +17,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when the order between their
- * streams is lost. Runs on a thread of its own.
+ * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when slot migrations have made the
+ * order between their replication streams unknown. Runs on its own thread.
+ *
+ * <p>If several processes (members) share the copy, it considers only this member's slots.
  */
 final class ShardSupervisor {
 
@@ -39,9 +41,9 @@ final class ShardSupervisor {
         this.context = context;
         this.nodes = new SourceNodes(
                 source,
-                ServerAccess.READER,
+                ServerAccess.READER_CLIENT_NAME,
                 context.timeout(),
-                context.selection().share());
+                context.selection().assignedSlots());
         this.thread = new Thread(this::watch, "lockstep-source-watch");
         thread.setDaemon(true);
     }
@@ -54,13 +56,13 @@ final class ShardSupervisor {
         try (nodes) {
             while (true) {
                 Thread.sleep(POLL_MILLIS);
-                String lost = copier.lostOrder();
-                if (lost != null) {
-                    startOver(lost);
+                String orderLostReason = copier.orderLostReason();
+                if (orderLostReason != null) {
+                    startOver(orderLostReason);
                 }
                 copier.pollBarrier();
-                joinNew();
-                retire();
+                startNewShards();
+                retireEmptyShards();
             }
         } catch (InterruptedException e) {
             LOG.debug("Sync has stopped watching the shards of the source");
@@ -70,9 +72,9 @@ final class ShardSupervisor {
     }
 
     /** Starts a copy for each new shard that owns or imports slots. One without any may be about to become a replica. */
-    private void joinNew() throws InterruptedException {
+    private void startNewShards() throws InterruptedException {
         List<Shard> shards = copier.shards();
-        if (shards.stream().allMatch(copier::has)) {
+        if (shards.stream().allMatch(copier::isCopying)) {
             return;
         }
         // A member follows few of the shards, and asks the others only while one of its slots is leaving.
@@ -81,21 +83,21 @@ final class ShardSupervisor {
             mayBeImporting = mayBeImporting || (!shard.slots().isEmpty() && hasOpenSlots(shard));
         }
         for (Shard shard : shards) {
-            if (!copier.has(shard) && (!shard.slots().isEmpty() || (mayBeImporting && hasOpenSlots(shard)))) {
-                copier.join(shard);
+            if (!copier.isCopying(shard) && (!shard.slots().isEmpty() || (mayBeImporting && hasOpenSlots(shard)))) {
+                copier.addShard(shard);
             }
         }
     }
 
     private boolean hasOpenSlots(Shard shard) throws InterruptedException {
         SourceNodes.SlotsAtPosition view = view(shard.name());
-        return view != null && !view.slots().isAtRest();
+        return view != null && !view.slots().isStable();
     }
 
     /** Null if the shard cannot be asked. */
     private SourceNodes.@Nullable SlotsAtPosition view(String shard) throws InterruptedException {
         try {
-            return nodes.view(shard);
+            return nodes.readSlots(shard);
         } catch (RetryLaterException | SlotsMovedException e) {
             LOG.debug("Source shard {} cannot be asked: {}", shard, e.getMessage());
             nodes.close();
@@ -104,22 +106,22 @@ final class ShardSupervisor {
     }
 
     /** Whether a shard has none of a member's slots any more, and the target holds all that it has done to them. */
-    private boolean isOfOtherMembers(ShardCopy copy) throws InterruptedException {
+    private boolean hasOnlyOtherMembersSlots(ShardCopy copy) throws InterruptedException {
         SourceNodes.SlotsAtPosition view = context.options().member.isOnly() ? null : view(copy.shard());
         return view != null
-                && view.slots().taken().isEmpty()
-                && copier.hasNothingLeft(copy, view.position().offset(), TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
+                && view.slots().ownedOrImporting().isEmpty()
+                && copier.awaitDrained(copy, view.position().offset(), TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
     }
 
     /** Removes the copies of shards that gave away all their slots and left, or that have only the slots of other members. */
-    private void retire() throws InterruptedException {
-        for (ShardCopy copy : copier.withoutSlots()) {
-            if (source.shard(copy.shard()) != null && !isOfOtherMembers(copy)) {
+    private void retireEmptyShards() throws InterruptedException {
+        for (ShardCopy copy : copier.copiesWithoutSlots()) {
+            if (source.shard(copy.shard()) != null && !hasOnlyOtherMembersSlots(copy)) {
                 continue;
             }
             try (TargetNodes primaries = context.connect()) {
                 copy.stopNow();
-                new TargetStore(primaries).forget(copy.number());
+                new TargetStore(primaries).deleteShardRecord(copy.number());
                 copier.remove(copy);
             } catch (RetryLaterException e) {
                 LOG.info("Source shard {} is to be forgotten: {}", copy.number(), e.getMessage());
@@ -127,10 +129,10 @@ final class ShardSupervisor {
         }
     }
 
-    private void startOver(String why) throws InterruptedException {
-        LOG.warn("All source shards get a new full copy: {}", why);
+    private void startOver(String reason) throws InterruptedException {
+        LOG.warn("All source shards get a new full copy: {}", reason);
         copier.stopAll();
-        copier.hindered("a new full copy begins, since " + why);
+        copier.reportBlocked("a new full copy begins, since " + reason);
         while (!deleteRecords() || !slotsAreStable()) {
             Thread.sleep(POLL_MILLIS);
         }
@@ -140,7 +142,7 @@ final class ShardSupervisor {
     /** Returns false if the target cannot be reached now. */
     private boolean deleteRecords() throws InterruptedException {
         try (TargetNodes primaries = context.connect()) {
-            new TargetStore(primaries).forgetAll();
+            new TargetStore(primaries).deleteAllShardRecords();
             return true;
         } catch (RetryLaterException e) {
             LOG.info("What the target remembers is to be forgotten: {}", e.getMessage());
@@ -151,16 +153,18 @@ final class ShardSupervisor {
     /** Whether no slot has moved for a while, and each primary agrees with the topology. */
     private boolean slotsAreStable() throws InterruptedException {
         try {
-            for (long since = context.now(); context.now() - since < STABLE_NANOS; Thread.sleep(POLL_MILLIS)) {
+            for (long startNanos = context.nowNanos();
+                    context.nowNanos() - startNanos < STABLE_NANOS;
+                    Thread.sleep(POLL_MILLIS)) {
                 for (Shard shard : copier.shards()) {
                     if (shard.slots().isEmpty() && !context.options().member.isOnly()) {
                         continue;
                     }
-                    SlotView view = nodes.view(shard.name()).slots();
-                    if (!view.isAtRest()
+                    SlotView view = nodes.readSlots(shard.name()).slots();
+                    if (!view.isStable()
                             || !view.owned().equals(SlotRange.toSet(shard.slots()))
                             || RunningImports.existAt(nodes, shard.name())) {
-                        copier.hindered("slots of source shard " + shard.name()
+                        copier.reportBlocked("slots of source shard " + shard.name()
                                 + " are moving; a new full copy begins when they have stopped");
                         return false;
                     }
@@ -168,17 +172,17 @@ final class ShardSupervisor {
             }
             return true;
         } catch (RetryLaterException | SlotsMovedException e) {
-            copier.hindered(String.valueOf(e.getMessage()));
+            copier.reportBlocked(String.valueOf(e.getMessage()));
             nodes.close();
             return false;
         }
     }
 
     /** @throws RuntimeException the failure that ended the supervisor's thread */
-    void throwFailure() {
-        RuntimeException why = failure;
-        if (why != null) {
-            throw why;
+    void throwIfFailed() {
+        RuntimeException reason = failure;
+        if (reason != null) {
+            throw reason;
         }
     }
 

@@ -1,67 +1,71 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.source.SourceNodes;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
-/** Holds back a shard's units on other shards' slots until they may be applied. See {@link Custody}. Confined to one thread. */
+/**
+ * Holds back a source shard's units (commands or transactions) on migrating slots until the previous owner's earlier commands have been
+ * applied. A slot's holder is the shard whose replication stream currently covers it. Confined to one thread.
+ */
 final class SlotGate {
 
-    private static final long LONG_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long LONG_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final int shardNumber;
-    private final Custody custody;
-    private final Selection selection;
+    private final SlotCoverage coverage;
+    private final KeySelection selection;
     private final SourceNodes nodes;
-    private final LongSupplier clock;
+    private final LongSupplier nanoClock;
     private final SlotTakeover takeover;
     private final SlotImports imports;
 
-    private final Supplier<Trips> trips;
-    private long waited;
+    private final Supplier<Latencies> latencies;
+    private long lastWaitNanos;
 
-    SlotGate(CopySession session, Custody custody, SourceNodes nodes, SlotTakeover takeover, SlotImports imports) {
+    SlotGate(
+            CopySession session, SlotCoverage coverage, SourceNodes nodes, SlotTakeover takeover, SlotImports imports) {
         this.shardNumber = session.shardNumber();
-        this.custody = custody;
+        this.coverage = coverage;
         this.selection = session.context().selection();
         this.nodes = nodes;
-        this.clock = session.context()::now;
+        this.nanoClock = session.context()::nowNanos;
         this.takeover = takeover;
         this.imports = imports;
-        this.trips = session::trips;
+        this.latencies = session::latencies;
     }
 
     SlotImports imports() {
         return imports;
     }
 
-    /** Whether a unit touches only slots that the shard's stream covers, or that other members copy. */
-    boolean isOwn(Unit unit) {
-        for (int i = 0; i < unit.count(); i++) {
+    /** Whether a unit touches only slots that the shard's stream covers, or that other processes copy. */
+    boolean usesOnlyOwnSlots(ReplicationUnit unit) {
+        for (int i = 0; i < unit.commandCount(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
-            if (command != null && !isOwn(command, unit.command(i))) {
+            if (command != null && !usesOnlyOwnSlots(command, unit.command(i))) {
                 return false;
             }
         }
         return true;
     }
 
-    private boolean isOwn(ReplicatedCommand command, CommandWords words) {
+    private boolean usesOnlyOwnSlots(ReplicatedCommand command, RespCommand args) {
         if (isFlush(command)) {
             return false;
         }
-        for (int key : command.keys().ifAny(words)) {
-            int slot = words.slot(key);
-            if (custody.holder(slot) != shardNumber && selection.hasSourceSlot(slot)) {
+        for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
+            int slot = args.slot(keyIndex);
+            if (coverage.holder(slot) != shardNumber && selection.hasSourceSlot(slot)) {
                 return false;
             }
         }
@@ -73,41 +77,43 @@ final class SlotGate {
     }
 
     /**
-     * Waits until a unit that is not {@link #isOwn} may be applied; the caller has applied everything before it.
+     * Waits until a unit on another shard's slots may be applied; the caller has applied everything before it.
      *
      * @return false if the unit must be skipped
      * @throws SlotsMovedException if its order relative to the other streams is unknown
      */
-    boolean admits(Unit unit) throws RetryLaterException, InterruptedException {
-        long begun = clock.getAsLong();
+    boolean awaitAdmission(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
+        long startNanos = nanoClock.getAsLong();
         try {
-            return isAdmitted(unit);
+            return decideAdmission(unit);
         } finally {
-            waited = clock.getAsLong() - begun;
+            lastWaitNanos = nanoClock.getAsLong() - startNanos;
         }
     }
 
-    private boolean isAdmitted(Unit unit) throws RetryLaterException, InterruptedException {
+    private boolean decideAdmission(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
         Set<Integer> slots = new HashSet<>();
-        boolean removes = true;
-        for (int i = 0; i < unit.count(); i++) {
-            CommandWords words = unit.command(i);
-            ReplicatedCommand command = ReplicatedCommand.of(words);
+        boolean onlyDeletes = true;
+        for (int i = 0; i < unit.commandCount(); i++) {
+            RespCommand args = unit.command(i);
+            ReplicatedCommand command = ReplicatedCommand.of(args);
             if (command == null) {
                 continue;
             }
-            if (isFlush(command) && !MovedSlotDecision.mayFlush(takeover.mine(), custody.slots(shardNumber))) {
-                throw new SlotsMovedException(
-                        "source shard " + custody.shard(shardNumber) + " was flushed while slots were on their way");
+            if (isFlush(command) && !MovedSlotDecision.mayFlush(takeover.readOwnView(), coverage.slots(shardNumber))) {
+                throw new SlotsMovedException("source shard " + coverage.shardName(shardNumber)
+                        + " was flushed while slots were on their way");
             }
-            removes &= command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
-            for (int key : command.keys().ifAny(words)) {
-                slots.add(words.slot(key));
+            onlyDeletes &= command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
+            for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
+                slots.add(args.slot(keyIndex));
             }
         }
         slots.removeIf(slot -> !selection.hasSourceSlot(slot));
-        MovedSlotDecision removal = removes && slots.stream().allMatch(slot -> custody.hasGiven(shardNumber, slot))
-                ? MovedSlotDecision.ofRemoval(takeover.mine(), slots, unit.to(), custody.givenAt(shardNumber))
+        MovedSlotDecision removal = onlyDeletes
+                        && slots.stream().allMatch(slot -> coverage.hasTransferred(shardNumber, slot))
+                ? MovedSlotDecision.ofRemoval(
+                        takeover.readOwnView(), slots, unit.endOffset(), coverage.lastTransferOffset(shardNumber))
                 : null;
         if (removal == MovedSlotDecision.ORDER_UNKNOWN) {
             throw new SlotsMovedException("the target lost what was removed from a slot before it was given away");
@@ -115,23 +121,27 @@ final class SlotGate {
         if (removal == MovedSlotDecision.SKIP) {
             return false;
         }
-        slots.removeIf(slot -> custody.holder(slot) == shardNumber);
-        takeover.awaitOrder(slots, unit.to());
+        slots.removeIf(slot -> coverage.holder(slot) == shardNumber);
+        takeover.awaitOrder(slots, unit.endOffset());
         return !isStaleRestore(unit);
     }
 
     /** A migration that failed halfway leaves a stale copy of a key that the other shard still has. */
-    private boolean isStaleRestore(Unit unit) throws RetryLaterException, InterruptedException {
-        if (unit.count() != 1 || ReplicatedCommand.of(unit.command(0)) != ReplicatedCommand.RESTORE_ASKING) {
+    private boolean isStaleRestore(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
+        if (unit.commandCount() != 1 || ReplicatedCommand.of(unit.command(0)) != ReplicatedCommand.RESTORE_ASKING) {
             return false;
         }
-        CommandWords words = unit.command(0);
-        int holder = custody.holder(words.slot(1));
-        return holder != shardNumber && holder != Custody.NOBODY && nodes.has(custody.shard(holder), words.bytes(1));
+        RespCommand args = unit.command(0);
+        int holder = coverage.holder(args.slot(1));
+        return holder != shardNumber
+                && holder != SlotCoverage.NO_HOLDER
+                && nodes.hasKey(coverage.shardName(holder), args.bytes(1));
     }
 
     /** Whether the last unit waited so long that the units after it are late. */
     boolean hasWaitedLong() {
-        return waited > LONG_NANOS + TimeUnit.MILLISECONDS.toNanos(trips.get().allowanceMillis());
+        return lastWaitNanos
+                > LONG_WAIT_NANOS
+                        + TimeUnit.MILLISECONDS.toNanos(latencies.get().allowanceMillis());
     }
 }

@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.command.SlotImportEvent;
-import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.topology.SlotRange;
@@ -12,21 +12,23 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Follows the slots that one source shard imports at once, by rewriting the units of its stream. Confined to one thread. */
+/**
+ * Handles atomic slot imports into one source shard, by rewriting the units (commands or transactions) of its replication stream. Confined
+ * to one thread.
+ */
 final class SlotImports {
-    /* While slots move from shard A to shard B, A still serves them, and its stream has their writes. Between two markers, B
-     * replicates commands that create each key, and then repeats A's writes. After a successful move on Valkey, A replicates an
-     * UNLINK for each key, which looks like a client's. So the copy must apply all of A's stream first, and then take the keys from
-     * B's stream.
+    /* While slots move from shard A to shard B, A still serves them, and its stream has their writes. Between two markers, B replicates
+     * commands that create each key, and then repeats A's writes. After a successful move on Valkey, A replicates an UNLINK for each key,
+     * which looks like a client's. So the copy must apply all of A's stream first, and then take the keys from B's stream.
      *
-     * At the beginning, B's copy therefore looks ahead in its spool for the end. If the move fails, it skips the imported commands. If
-     * the move succeeds, it takes the slots over as Custody describes, flushes them in the target, and applies the imported commands
-     * like any others. Until it has done so, the target lacks those keys, and B's copy is behind.
+     * At the start marker, B's copy therefore reads ahead in its buffered stream for the end. If the move fails, it skips the imported
+     * commands. If the move succeeds, it waits for A's copy and takes the slots over, flushes them in the target, and applies the imported
+     * commands like any others. Until it has done so, the target lacks those keys, and B's copy is behind.
      *
-     * Nothing of this is stored. The shard's record stays before the beginning until the end is applied, so a later session reads the
-     * beginning again. The checkpoints keep it from flushing or applying anything twice. */
+     * Nothing of this is stored. The resume offset stays before the start until the end is applied, so a later session reads the start
+     * again. The per-slot checkpoints keep it from flushing or applying anything twice. */
 
-    private static final CommandWords NOTHING = CommandWords.of("PING");
+    private static final RespCommand NO_OP = RespCommand.of("PING");
 
     /**
      * How a move ends.
@@ -36,37 +38,38 @@ final class SlotImports {
     record Outcome(boolean succeeded, long offset) {}
 
     /** What following an import needs from the shard's copy. */
-    interface Copy {
+    interface ImportCallbacks {
         /** Waits until the stream has the end of a move that begins in this unit. */
-        Outcome outcome(String name, Unit beginning) throws RetryLaterException, InterruptedException, IOException;
+        Outcome awaitOutcome(String importName, ReplicationUnit startUnit)
+                throws RetryLaterException, InterruptedException, IOException;
 
         /** Waits until the shard's stream covers the slots. */
         void takeOver(BitSet slots) throws RetryLaterException, InterruptedException;
 
         /** Whether the shard's stream covers a slot. */
-        boolean has(int slot);
+        boolean coversSlot(int slot);
 
-        /** Whether it writes expiry times with grace. */
+        /** Whether it extends expiry times by a grace period, as it does while it lags. */
         boolean delaysExpiry();
     }
 
-    private final Copy copy;
+    private final ImportCallbacks copy;
     /** The moves that have begun and not ended, each with the slots whose commands are skipped. */
-    private final Map<String, BitSet> open = new HashMap<>();
+    private final Map<String, BitSet> skippedSlotsByImport = new HashMap<>();
     /** The slots of failed moves. Valkey replicates the removal of what it had imported. */
-    private final BitSet abandoned = new BitSet();
+    private final BitSet failedSlots = new BitSet();
 
-    private long heldFrom;
-    private long heldTo = -1;
+    private long importStartOffset;
+    private long importEndOffset = -1;
 
-    SlotImports(Copy copy) {
+    SlotImports(ImportCallbacks copy) {
         this.copy = copy;
     }
 
-    /** Whether the caller must have applied all earlier units before it passes this one to {@link #follow}. */
-    static boolean hasEvent(Unit unit) {
-        for (int i = 0; i < unit.count(); i++) {
-            if (SlotImportEvent.isOne(unit.command(i))) {
+    /** Whether the caller must have applied all earlier units before it passes this one to {@link #rewrite}. */
+    static boolean hasEvent(ReplicationUnit unit) {
+        for (int i = 0; i < unit.commandCount(); i++) {
+            if (SlotImportEvent.isEvent(unit.command(i))) {
                 return true;
             }
         }
@@ -78,81 +81,82 @@ final class SlotImports {
      *
      * @throws SlotsMovedException if the move cannot be followed
      */
-    Unit follow(Unit unit) throws RetryLaterException, InterruptedException, IOException {
-        Unit followed = unit;
-        for (int i = 0; i < unit.count(); i++) {
-            CommandWords words = unit.command(i);
-            if (SlotImportEvent.isOne(words)) {
-                followed = followed.with(i, replacement(SlotImportEvent.of(words), unit));
-            } else if (isSkipped(words)) {
-                followed = followed.with(i, NOTHING);
+    ReplicationUnit rewrite(ReplicationUnit unit) throws RetryLaterException, InterruptedException, IOException {
+        ReplicationUnit rewritten = unit;
+        for (int i = 0; i < unit.commandCount(); i++) {
+            RespCommand args = unit.command(i);
+            if (SlotImportEvent.isEvent(args)) {
+                rewritten = rewritten.withCommand(i, replacement(SlotImportEvent.parse(args), unit));
+            } else if (isSkipped(args)) {
+                rewritten = rewritten.withCommand(i, NO_OP);
             }
         }
-        return followed;
+        return rewritten;
     }
 
-    /** The latest offset from which a later session may read the stream, if the target holds everything up to the frontier. */
-    long resumable(long frontier) {
-        return frontier < heldTo ? Math.min(frontier, heldFrom) : frontier;
+    /** The latest offset from which a later session may read the stream, if the target has everything up to the given one. */
+    long resumeOffset(long appliedOffset) {
+        return appliedOffset < importEndOffset ? Math.min(appliedOffset, importStartOffset) : appliedOffset;
     }
 
-    private CommandWords replacement(SlotImportEvent event, Unit unit)
+    private RespCommand replacement(SlotImportEvent event, ReplicationUnit unit)
             throws RetryLaterException, InterruptedException, IOException {
         boolean canFollow = switch (event.kind()) {
             case BEGUN, LEAVING -> true;
-            case SUCCEEDED -> open.remove(event.name()) != null;
+            case SUCCEEDED -> skippedSlotsByImport.remove(event.name()) != null;
             case FAILED -> {
-                open.remove(event.name()); // without its beginning, the gate has checked its commands
+                skippedSlotsByImport.remove(event.name()); // without its beginning, the gate has checked its commands
                 yield true;
             }
-            case OTHER -> !open.isEmpty();
+            case OTHER -> !skippedSlotsByImport.isEmpty();
         };
         if (!canFollow) {
             throw new SlotsMovedException("the source moves whole slots at once, and the stream lacks the beginning of"
-                    + " that move (offset " + unit.to() + ")");
+                    + " that move (offset " + unit.endOffset() + ")");
         }
-        return event.kind() == SlotImportEvent.Kind.BEGUN && !open.containsKey(event.name())
+        return event.kind() == SlotImportEvent.Kind.BEGUN && !skippedSlotsByImport.containsKey(event.name())
                 ? begin(event, unit)
-                : NOTHING;
+                : NO_OP;
     }
 
-    private CommandWords begin(SlotImportEvent event, Unit unit)
+    private RespCommand begin(SlotImportEvent event, ReplicationUnit unit)
             throws RetryLaterException, InterruptedException, IOException {
         if (!copy.delaysExpiry()) {
             // What follows will be applied late. So end this session: a new one writes expiry times with grace.
             throw new RetryLaterException(
                     "the shard imports whole slots at once, and its copy waits for the end of that");
         }
-        Outcome outcome = copy.outcome(event.name(), unit);
-        heldFrom = unit.from() < heldTo ? heldFrom : unit.from();
-        heldTo = Math.max(heldTo, outcome.offset());
+        Outcome outcome = copy.awaitOutcome(event.name(), unit);
+        importStartOffset = unit.startOffset() < importEndOffset ? importStartOffset : unit.startOffset();
+        importEndOffset = Math.max(importEndOffset, outcome.offset());
         BitSet slots = SlotRange.toSet(event.slots());
         if (!outcome.succeeded()) {
-            open.put(event.name(), slots);
-            abandoned.or(slots);
-            return NOTHING;
+            skippedSlotsByImport.put(event.name(), slots);
+            failedSlots.or(slots);
+            return NO_OP;
         }
         copy.takeOver(slots);
-        open.put(event.name(), new BitSet());
-        abandoned.andNot(slots);
-        return event.flush();
+        skippedSlotsByImport.put(event.name(), new BitSet());
+        failedSlots.andNot(slots);
+        return event.flushCommand();
     }
 
-    private boolean isSkipped(CommandWords words) {
-        ReplicatedCommand command = abandoned.isEmpty() ? null : ReplicatedCommand.of(words);
-        int[] keys = command == null ? new int[0] : command.keys().ifAny(words);
+    private boolean isSkipped(RespCommand args) {
+        ReplicatedCommand command = failedSlots.isEmpty() ? null : ReplicatedCommand.of(args);
+        int[] keys = command == null ? new int[0] : command.keyPositions().indexesOrEmpty(args);
         if (keys.length == 0) {
             return false;
         }
-        int slot = words.slot(keys[0]); // a cluster's command has its keys in one slot
-        if (!abandoned.get(slot)) {
+        int slot = args.slot(keys[0]); // a cluster's command has its keys in one slot
+        if (!failedSlots.get(slot)) {
             return false;
         }
-        boolean removes = command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
-        if (open.values().stream().anyMatch(slots -> slots.get(slot)) || (removes && !copy.has(slot))) {
+        boolean isDelete = command == ReplicatedCommand.DEL || command == ReplicatedCommand.UNLINK;
+        if (skippedSlotsByImport.values().stream().anyMatch(slots -> slots.get(slot))
+                || (isDelete && !copy.coversSlot(slot))) {
             return true;
         }
-        abandoned.clear(slot); // the slot now arrives by an ordinary migration
+        failedSlots.clear(slot); // the slot now arrives by an ordinary migration
         return false;
     }
 }

@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.server.SlotView;
-import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.source.SourceNodes;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
@@ -15,8 +15,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes over the slots that move to one source shard, once all earlier commands on them are applied. See {@link Custody}. Confined
- * to one thread.
+ * Takes over the slots that migrate to one source shard, once the copy of their previous holder has applied all earlier commands on them. A
+ * slot's holder is the shard whose replication stream currently covers it. Confined to one thread.
  */
 final class SlotTakeover {
 
@@ -27,41 +27,42 @@ final class SlotTakeover {
     private static final long GOSSIP_MILLIS = 50;
 
     /** What the takeover needs from the shard's copy. */
-    interface Copy {
+    interface TakeoverCallbacks {
         /** Throws if the copy must stop. */
-        void check() throws RetryLaterException, InterruptedException;
+        void checkHealth() throws RetryLaterException, InterruptedException;
 
         /** The offset up to which its stream has been received. */
-        long received();
+        long receivedOffset();
 
-        /** Whether it writes expiry times with grace. */
+        /** Whether it extends expiry times by a grace period, as it does while it lags. */
         boolean delaysExpiry();
 
         /**
-         * Records the slots in the target as the shard's own. Called before {@link Custody} assigns them.
+         * Records the slots in the target as the shard's own. Called before {@link SlotCoverage} assigns them.
          *
          * @param mayHaveGrace whether their keys may have expiry times with grace
          */
-        void gained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException;
+        void onSlotsGained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException;
     }
 
     private final int shardNumber;
-    private final Custody custody;
+    private final SlotCoverage coverage;
     private final SourceNodes nodes;
-    private final LongSupplier clock;
-    private final Copy copy;
+    private final LongSupplier nanoClock;
+    private final TakeoverCallbacks copy;
 
-    /** The slots on which every unit up to {@code clearedTo} may be applied. */
-    private BitSet cleared = new BitSet();
+    /** The slots on which every unit (command or transaction) up to {@code admittedOffset} may be applied. */
+    private BitSet admittedSlots = new BitSet();
 
-    private long clearedTo = -1;
-    private long settledAt;
+    private long admittedOffset = -1;
+    private long lastReconcileNanos;
 
-    SlotTakeover(int shardNumber, Custody custody, SourceNodes nodes, LongSupplier clock, Copy copy) {
+    SlotTakeover(
+            int shardNumber, SlotCoverage coverage, SourceNodes nodes, LongSupplier nanoClock, TakeoverCallbacks copy) {
         this.shardNumber = shardNumber;
-        this.custody = custody;
+        this.coverage = coverage;
         this.nodes = nodes;
-        this.clock = clock;
+        this.nanoClock = nanoClock;
         this.copy = copy;
     }
 
@@ -72,21 +73,21 @@ final class SlotTakeover {
      * @throws SlotsMovedException if its order relative to the other streams is unknown
      */
     void awaitOrder(Set<Integer> slots, long offset) throws RetryLaterException, InterruptedException {
-        if (offset <= clearedTo && slots.stream().allMatch(cleared::get)) {
+        if (offset <= admittedOffset && slots.stream().allMatch(admittedSlots::get)) {
             return;
         }
-        long received = copy.received();
-        MovedSlotDecision.Views views = ask(slots);
+        long receivedOffset = copy.receivedOffset();
+        MovedSlotDecision.Views views = readViews(slots);
         for (int slot : slots) {
             if (MovedSlotDecision.of(views, slot) == MovedSlotDecision.ORDER_UNKNOWN) {
                 throw new SlotsMovedException("slot " + slot + " did not go from source shard "
-                        + custody.shard(custody.holder(slot)) + " to " + custody.shard(shardNumber)
+                        + coverage.shardName(coverage.holder(slot)) + " to " + coverage.shardName(shardNumber)
                         + ", where something was done to it (offset " + offset + ")");
             }
         }
-        await(views);
-        take(views);
-        clearedTo = received;
+        awaitHolders(views);
+        takeOverMigrated(views);
+        admittedOffset = receivedOffset;
     }
 
     /**
@@ -94,16 +95,16 @@ final class SlotTakeover {
      *
      * @throws SlotsMovedException if they have moved on since
      */
-    void takeImported(BitSet slots) throws RetryLaterException, InterruptedException {
-        long since = clock.getAsLong();
-        for (List<Integer> left = notOwn(slots); !left.isEmpty(); left = notOwn(slots)) {
-            MovedSlotDecision.Views views = ask(Set.copyOf(left));
-            if (left.stream().allMatch(slot -> MovedSlotDecision.of(views, slot) == MovedSlotDecision.TAKE_OVER)) {
-                await(views);
-                take(views);
-                since = clock.getAsLong();
-            } else if (clock.getAsLong() - since > RECHECK_NANOS) {
-                throw new SlotsMovedException("slots that source shard " + custody.shard(shardNumber)
+    void takeOverImported(BitSet slots) throws RetryLaterException, InterruptedException {
+        long startNanos = nanoClock.getAsLong();
+        for (List<Integer> remaining = notYetHeld(slots); !remaining.isEmpty(); remaining = notYetHeld(slots)) {
+            MovedSlotDecision.Views views = readViews(Set.copyOf(remaining));
+            if (remaining.stream().allMatch(slot -> MovedSlotDecision.of(views, slot) == MovedSlotDecision.TAKE_OVER)) {
+                awaitHolders(views);
+                takeOverMigrated(views);
+                startNanos = nanoClock.getAsLong();
+            } else if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
+                throw new SlotsMovedException("slots that source shard " + coverage.shardName(shardNumber)
                         + " imported at once moved on before the copy had followed them");
             } else {
                 Thread.sleep(GOSSIP_MILLIS); // the former owner hears of the change a moment later
@@ -111,19 +112,19 @@ final class SlotTakeover {
         }
     }
 
-    private List<Integer> notOwn(BitSet slots) {
+    private List<Integer> notYetHeld(BitSet slots) {
         return slots.stream()
-                .filter(slot -> custody.holder(slot) != shardNumber)
+                .filter(slot -> coverage.holder(slot) != shardNumber)
                 .boxed()
                 .toList();
     }
 
     /** The slots as the shard's primary reports them. */
-    SlotView mine() throws RetryLaterException, InterruptedException {
+    SlotView readOwnView() throws RetryLaterException, InterruptedException {
         try {
-            return nodes.view(custody.shard(shardNumber)).slots();
+            return nodes.readSlots(coverage.shardName(shardNumber)).slots();
         } catch (SlotsMovedException e) {
-            if (custody.slots(shardNumber).isEmpty()) {
+            if (coverage.slots(shardNumber).isEmpty()) {
                 throw new RetryLaterException("nothing is left to be copied: " + e.getMessage());
             }
             throw e;
@@ -131,52 +132,53 @@ final class SlotTakeover {
     }
 
     /** Asks the shard's primary, and the primaries of the shards that held the slots which it owns or imports. */
-    private MovedSlotDecision.Views ask(Set<Integer> moreSlots) throws RetryLaterException, InterruptedException {
-        copy.check();
-        SlotView mine = mine();
-        BitSet slots = mine.taken();
+    private MovedSlotDecision.Views readViews(Set<Integer> moreSlots) throws RetryLaterException, InterruptedException {
+        copy.checkHealth();
+        SlotView ownView = readOwnView();
+        BitSet slots = ownView.ownedOrImporting();
         moreSlots.forEach(slots::set);
         Map<Integer, Integer> holders = new HashMap<>();
-        Map<Integer, SourceNodes.SlotsAtPosition> theirs = new HashMap<>();
+        Map<Integer, SourceNodes.SlotsAtPosition> holderViews = new HashMap<>();
         for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
-            int holder = custody.holder(slot);
+            int holder = coverage.holder(slot);
             if (holder != shardNumber) {
                 holders.put(slot, holder);
             }
-            if (holder != shardNumber && holder != Custody.NOBODY && !theirs.containsKey(holder)) {
-                theirs.put(holder, nodes.view(custody.shard(holder)));
+            if (holder != shardNumber && holder != SlotCoverage.NO_HOLDER && !holderViews.containsKey(holder)) {
+                holderViews.put(holder, nodes.readSlots(coverage.shardName(holder)));
             }
         }
-        return new MovedSlotDecision.Views(mine, holders, theirs);
+        return new MovedSlotDecision.Views(ownView, holders, holderViews);
     }
 
-    private void await(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
+    private void awaitHolders(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
         Map<Integer, Long> offsets = views.offsets();
-        long since = clock.getAsLong();
+        long startNanos = nanoClock.getAsLong();
         try {
-            while (!custody.await(shardNumber, offsets, clock, POLL_NANOS)) {
-                copy.check();
-                if (clock.getAsLong() - since > RECHECK_NANOS) {
+            while (!coverage.await(shardNumber, offsets, nanoClock, POLL_NANOS)) {
+                copy.checkHealth();
+                if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
                     LOG.debug(
                             "Source shard {} waits to take over slots until other shards reach the offsets {}",
                             shardNumber,
                             offsets);
-                    checkHistories(views);
-                    since = clock.getAsLong();
+                    requireSameReplicationIds(views);
+                    startNanos = nanoClock.getAsLong();
                 }
             }
         } finally {
-            custody.stopsWaiting(shardNumber);
+            coverage.clearWait(shardNumber);
         }
     }
 
-    /** After a failover the awaited offsets may belong to another history. */
-    private void checkHistories(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
+    /** After a failover the awaited offsets may belong to another replication ID. */
+    private void requireSameReplicationIds(MovedSlotDecision.Views views)
+            throws RetryLaterException, InterruptedException {
         for (Map.Entry<Integer, SourceNodes.SlotsAtPosition> each :
-                views.theirs().entrySet()) {
-            String shard = custody.shard(each.getKey());
-            String history = each.getValue().position().history();
-            if (!nodes.view(shard).position().history().equals(history)) {
+                views.holderViews().entrySet()) {
+            String shard = coverage.shardName(each.getKey());
+            String replicationId = each.getValue().position().history();
+            if (!nodes.readSlots(shard).position().history().equals(replicationId)) {
                 throw new RetryLaterException(
                         "source shard " + shard + " failed over while another one takes its slots");
             }
@@ -184,7 +186,7 @@ final class SlotTakeover {
     }
 
     /** Assigns the completely migrated slots to the shard. */
-    private void take(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
+    private void takeOverMigrated(MovedSlotDecision.Views views) throws RetryLaterException, InterruptedException {
         BitSet gained = new BitSet();
         BitSet ordered = new BitSet();
         boolean mayHaveGrace = false;
@@ -192,18 +194,18 @@ final class SlotTakeover {
             int slot = each.getKey();
             int holder = each.getValue();
             MovedSlotDecision decision = MovedSlotDecision.of(views, slot);
-            if (custody.holder(slot) == holder && decision != MovedSlotDecision.ORDER_UNKNOWN) {
+            if (coverage.holder(slot) == holder && decision != MovedSlotDecision.ORDER_UNKNOWN) {
                 ordered.set(slot);
                 if (decision == MovedSlotDecision.TAKE_OVER) {
                     gained.set(slot);
-                    mayHaveGrace |= holder != Custody.NOBODY && custody.delaysExpiry(holder);
+                    mayHaveGrace |= holder != SlotCoverage.NO_HOLDER && coverage.delaysExpiry(holder);
                 }
             }
         }
-        cleared = ordered;
+        admittedSlots = ordered;
         if (!gained.isEmpty()) {
-            copy.gained(gained, mayHaveGrace);
-            custody.give(gained, shardNumber);
+            copy.onSlotsGained(gained, mayHaveGrace);
+            coverage.transfer(gained, shardNumber);
             if (mayHaveGrace && !copy.delaysExpiry()) {
                 throw new RetryLaterException("slots came from a shard that had not caught up");
             }
@@ -215,19 +217,19 @@ final class SlotTakeover {
      *
      * @return whether the stream covers exactly the slots that the shard owns, and none is importing
      */
-    boolean settle() throws RetryLaterException, InterruptedException {
-        MovedSlotDecision.Views views = ask(Set.of());
-        settledAt = clock.getAsLong();
-        if (custody.await(views.offsets(), clock, POLL_NANOS)) {
-            take(views);
+    boolean reconcile() throws RetryLaterException, InterruptedException {
+        MovedSlotDecision.Views views = readViews(Set.of());
+        lastReconcileNanos = nanoClock.getAsLong();
+        if (coverage.await(views.offsets(), nanoClock, POLL_NANOS)) {
+            takeOverMigrated(views);
         }
-        return views.mine().arriving().isEmpty()
-                && custody.slots(shardNumber).equals(views.mine().owned());
+        return views.ownView().importing().isEmpty()
+                && coverage.slots(shardNumber).equals(views.ownView().owned());
     }
 
-    /** Whether it is time to {@link #settle} again. */
-    boolean isDue(long every) {
-        return clock.getAsLong() - settledAt >= every;
+    /** Whether it is time to {@link #reconcile} again. */
+    boolean isReconcileDue(long intervalNanos) {
+        return nanoClock.getAsLong() - lastReconcileNanos >= intervalNanos;
     }
 
     /**
@@ -235,25 +237,26 @@ final class SlotTakeover {
      *
      * @return the slots as the shard reports them
      */
-    SlotView join() throws RetryLaterException, InterruptedException {
-        SlotView mine = mine();
-        Map<Integer, SourceNodes.SlotsAtPosition> theirs = new HashMap<>();
-        for (Map.Entry<Integer, String> other : custody.shards().entrySet()) {
-            if (other.getKey() != shardNumber && !custody.slots(other.getKey()).isEmpty()) {
-                theirs.put(other.getKey(), nodes.view(other.getValue()));
+    SlotView awaitOtherShards() throws RetryLaterException, InterruptedException {
+        SlotView ownView = readOwnView();
+        Map<Integer, SourceNodes.SlotsAtPosition> holderViews = new HashMap<>();
+        for (Map.Entry<Integer, String> other : coverage.shardNames().entrySet()) {
+            if (other.getKey() != shardNumber && !coverage.slots(other.getKey()).isEmpty()) {
+                holderViews.put(other.getKey(), nodes.readSlots(other.getValue()));
             }
         }
-        for (SourceNodes.SlotsAtPosition other : theirs.values()) {
+        for (SourceNodes.SlotsAtPosition other : holderViews.values()) {
             // Such a shard has yet to replicate the removal of the keys, which must not come after this shard's
             // snapshot.
             SlotView itsSlots = other.slots();
-            if (mine.owned().stream()
-                    .anyMatch(slot -> itsSlots.owned().get(slot) && !itsSlots.gives(slot, mine.id()))) {
+            if (ownView.owned().stream()
+                    .anyMatch(
+                            slot -> itsSlots.owned().get(slot) && !itsSlots.migratesOrMigratedTo(slot, ownView.id()))) {
                 throw new RetryLaterException("a source shard has not heard yet that its slots have moved");
             }
         }
-        await(new MovedSlotDecision.Views(mine, Map.of(), theirs));
-        return mine;
+        awaitHolders(new MovedSlotDecision.Views(ownView, Map.of(), holderViews));
+        return ownView;
     }
 
     /**
@@ -262,8 +265,8 @@ final class SlotTakeover {
      * @throws RetryLaterException if it imports whole slots at once
      */
     void checkNoImport() throws RetryLaterException, InterruptedException {
-        if (RunningImports.existAt(nodes, custody.shard(shardNumber))) {
-            throw new RetryLaterException("source shard " + custody.shard(shardNumber)
+        if (RunningImports.existAt(nodes, coverage.shardName(shardNumber))) {
+            throw new RetryLaterException("source shard " + coverage.shardName(shardNumber)
                     + " imports whole slots at once; its full copy begins when that has ended");
         }
     }
@@ -274,12 +277,12 @@ final class SlotTakeover {
      *
      * @throws SlotsMovedException if the shard has given some of them away
      */
-    void checkKept(BitSet slots) throws RetryLaterException, InterruptedException {
+    void checkSlotsKept(BitSet slots) throws RetryLaterException, InterruptedException {
         BitSet gone = (BitSet) slots.clone();
-        gone.andNot(mine().taken());
+        gone.andNot(readOwnView().ownedOrImporting());
         if (!gone.isEmpty()) {
             throw new SlotsMovedException(
-                    "slots left source shard " + custody.shard(shardNumber) + " during its full copy");
+                    "slots left source shard " + coverage.shardName(shardNumber) + " during its full copy");
         }
     }
 
@@ -290,15 +293,15 @@ final class SlotTakeover {
      * @throws SlotsMovedException if it owns other slots than its stream covers
      */
     void checkSlotsStable() throws RetryLaterException, InterruptedException {
-        settle();
-        SlotView mine = mine();
-        if (!mine.isAtRest() || RunningImports.existAt(nodes, custody.shard(shardNumber))) {
-            throw new RetryLaterException("slots of source shard " + custody.shard(shardNumber)
+        reconcile();
+        SlotView ownView = readOwnView();
+        if (!ownView.isStable() || RunningImports.existAt(nodes, coverage.shardName(shardNumber))) {
+            throw new RetryLaterException("slots of source shard " + coverage.shardName(shardNumber)
                     + " are moving; a full copy begins when they have stopped");
         }
-        if (!mine.owned().equals(custody.slots(shardNumber))) {
+        if (!ownView.owned().equals(coverage.slots(shardNumber))) {
             throw new SlotsMovedException(
-                    "source shard " + custody.shard(shardNumber) + " owns other slots than before");
+                    "source shard " + coverage.shardName(shardNumber) + " owns other slots than before");
         }
     }
 }

@@ -1,20 +1,20 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.apply.ModuleTrial;
-import dev.lockstep.sync.internal.apply.SnapshotKeys;
-import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.key.KeyHashes;
-import dev.lockstep.sync.internal.key.KeyMap;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.LossGuard;
-import dev.lockstep.sync.internal.sink.ShardRecord;
-import dev.lockstep.sync.internal.sink.SourceProcess;
-import dev.lockstep.sync.internal.sink.Sweep;
-import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.spool.SnapshotFile;
+import dev.lockstep.sync.internal.apply.ModuleTypeProbe;
+import dev.lockstep.sync.internal.apply.SnapshotInspector;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SourceLostDataException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.KeyHashSet;
+import dev.lockstep.sync.internal.key.KeyMapping;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
+import dev.lockstep.sync.internal.sink.SourceProcess;
+import dev.lockstep.sync.internal.sink.TargetSweep;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.util.BitSet;
@@ -24,7 +24,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Checks that a snapshot may replace the target's keys, before any of it is applied. Confined to one thread. */
+/**
+ * Checks that a source shard's snapshot may replace the target's keys, before any of it is applied: the source has not lost its data and is
+ * not empty, the target can hold all values, and no two keys are mapped to one. Confined to one thread.
+ */
 final class SnapshotChecks {
 
     private static final Set<ShardRecord.Phase> AFTER_LIVE = Set.of(ShardRecord.Phase.LIVE, ShardRecord.Phase.BEHIND);
@@ -32,14 +35,14 @@ final class SnapshotChecks {
     private static final long POLL_MILLIS = 20;
 
     /** A shorter wait is usual, since no two snapshots begin at the same time. */
-    private static final long SILENT_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long REPORT_WAIT_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final CopySession session;
     private final CopyContext context;
     private final Generation generation;
-    private final CheckBarrier barrier;
+    private final SnapshotCheckBarrier barrier;
 
-    SnapshotChecks(CopySession session, Generation generation, CheckBarrier barrier) {
+    SnapshotChecks(CopySession session, Generation generation, SnapshotCheckBarrier barrier) {
         this.barrier = barrier;
         this.session = session;
         this.context = session.context();
@@ -53,8 +56,8 @@ final class SnapshotChecks {
     void run(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
         SnapshotFile snapshot = generation.snapshot();
         if (snapshot != null) {
-            SnapshotKeys keys = new SnapshotKeys(snapshot);
-            if (!checkLoss(stored, keys) && !context.options().emptiesTarget) {
+            SnapshotInspector keys = new SnapshotInspector(snapshot);
+            if (!checkLoss(stored, keys) && !context.options().allowsEmptySource) {
                 checkSourceHasKeys(keys);
             }
             checkValuesFit(keys);
@@ -66,45 +69,50 @@ final class SnapshotChecks {
     }
 
     private void passBarrier() {
-        barrier.checked(session.shardNumber(), () -> session.source().isCurrent(generation));
+        barrier.onSnapshotChecked(session.shardNumber(), () -> session.source().isCurrent(generation));
     }
 
     /**
      * Waits until the other shards have been checked too.
      *
-     * @param awaiting during a long wait, this method repeatedly tells it a shard that it waits for
+     * @param onWaiting during a long wait, repeatedly receives a message that names a pending shard
      */
-    void awaitOtherShards(Consumer<String> awaiting) throws RetryLaterException, InterruptedException {
-        long since = context.now();
-        String named = "";
-        for (List<String> missing = barrier.poll(); !missing.isEmpty(); missing = barrier.poll()) {
-            session.check(generation);
-            if (context.now() - since > SILENT_NANOS) {
+    void awaitOtherShards(Consumer<String> onWaiting) throws RetryLaterException, InterruptedException {
+        long startNanos = context.nowNanos();
+        String reportedShard = "";
+        for (List<String> pendingShards = barrier.pollPendingShards();
+                !pendingShards.isEmpty();
+                pendingShards = barrier.pollPendingShards()) {
+            session.checkHealth(generation);
+            if (context.nowNanos() - startNanos > REPORT_WAIT_AFTER_NANOS) {
                 // Only one is named, since each new text is logged for each shard that waits.
-                named = missing.contains(named) ? named : missing.get(missing.size() - 1);
-                awaiting.accept("the full copy begins when all source shards have been checked; it waits for " + named);
+                reportedShard = pendingShards.contains(reportedShard)
+                        ? reportedShard
+                        : pendingShards.get(pendingShards.size() - 1);
+                onWaiting.accept(
+                        "the full copy begins when all source shards have been checked; it waits for " + reportedShard);
             }
             Thread.sleep(POLL_MILLIS);
         }
-        session.check(generation);
+        session.checkHealth(generation);
     }
 
     /** Returns whether the user has accepted a loss, however large. */
-    private boolean checkLoss(@Nullable ShardRecord stored, SnapshotKeys keys)
+    private boolean checkLoss(@Nullable ShardRecord stored, SnapshotInspector keys)
             throws RetryLaterException, InterruptedException {
-        LossGuard guard = session.lossGuard();
-        SourceProcess whenLive = guard.primaryWhenLive(session.shardNumber());
-        boolean foundBefore = guard.hasFoundLoss();
-        boolean wasLive = whenLive != null || (stored != null && AFTER_LIVE.contains(stored.phase()));
-        if (!wasLive && !foundBefore) {
+        SourceLossGuard guard = session.lossGuard();
+        SourceProcess primaryWhenLive = guard.primaryWhenLive(session.shardNumber());
+        boolean hasRecordedLoss = guard.hasRecordedLoss();
+        boolean wasLive = primaryWhenLive != null || (stored != null && AFTER_LIVE.contains(stored.phase()));
+        if (!wasLive && !hasRecordedLoss) {
             return false;
         }
-        if (guard.forgetLossIfAccepted()) {
+        if (guard.clearLossIfAccepted()) {
             return true;
         }
-        if (foundBefore || !isSameSource(stored, whenLive)) {
+        if (hasRecordedLoss || !isSameSource(stored, primaryWhenLive)) {
             try {
-                guard.check(session.shardNumber(), "with a new history", suspect(keys));
+                guard.check(session.shardNumber(), "with a new history", suspectShard(keys));
             } catch (SourceLostDataException e) {
                 session.source()
                         .abandon(
@@ -115,37 +123,37 @@ final class SnapshotChecks {
         return false;
     }
 
-    /** Compares the process too, because a running server begins a new history after repl-backlog-ttl without a replica. */
-    private boolean isSameSource(@Nullable ShardRecord stored, @Nullable SourceProcess whenLive)
+    /** Compares the process too, because a running server gets a new replication ID after repl-backlog-ttl without a replica. */
+    private boolean isSameSource(@Nullable ShardRecord stored, @Nullable SourceProcess primaryWhenLive)
             throws RetryLaterException, InterruptedException {
-        if (stored != null && stored.history().equals(generation.origin().history())) {
+        if (stored != null && stored.replicationId().equals(generation.origin().replicationId())) {
             return true;
         }
-        if (whenLive == null || !session.reader().process().continues(whenLive)) {
+        if (primaryWhenLive == null || !session.reader().process().isContinuationOf(primaryWhenLive)) {
             return false;
         }
-        // The process vouches only for a snapshot of its own history.
-        if (!session.reader().position().history().equals(generation.history())) {
+        // The unchanged process proves nothing about a snapshot with another replication ID.
+        if (!session.reader().position().history().equals(generation.replicationId())) {
             session.source().abandon(generation, "it has another history");
             throw new RetryLaterException("the snapshot does not have the history of the source's primary");
         }
         return true;
     }
 
-    private LossGuard.Suspect suspect(SnapshotKeys keys) {
-        return new LossGuard.Suspect() {
+    private SourceLossGuard.SuspectShard suspectShard(SnapshotInspector keys) {
+        return new SourceLossGuard.SuspectShard() {
             @Override
-            public Sweep.Count countKeys() throws RetryLaterException, InterruptedException {
-                KeyHashes present = context.newBoundedKeySet();
-                Sweep.Count sum = new Sweep.Count(0, 0);
+            public TargetSweep.KeyCount countKeys() throws RetryLaterException, InterruptedException {
+                KeyHashSet snapshotKeys = context.newBoundedKeySet();
+                TargetSweep.KeyCount sum = new TargetSweep.KeyCount(0, 0);
                 do {
-                    read(() -> keys.forEach((database, key) -> {
-                        DatabaseKey atTarget = context.selection().atTarget(new DatabaseKey(database, key));
-                        present.add(atTarget.database(), atTarget.name());
+                    readSnapshot(() -> keys.forEach((database, key) -> {
+                        DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
+                        snapshotKeys.add(atTarget.database(), atTarget.name());
                     }));
-                    Sweep.Count part = session.sweep().count(present);
-                    sum = new Sweep.Count(part.all(), sum.lacking() + part.lacking());
-                } while (present.nextPart());
+                    TargetSweep.KeyCount part = session.sweep().count(snapshotKeys);
+                    sum = new TargetSweep.KeyCount(part.total(), sum.missingAtSource() + part.missingAtSource());
+                } while (snapshotKeys.nextPartition());
                 return sum;
             }
 
@@ -157,53 +165,56 @@ final class SnapshotChecks {
     }
 
     /** An empty source is usually the wrong one, or has lost its data. So it empties the target only if the user asked for that. */
-    private void checkSourceHasKeys(SnapshotKeys keys) throws RetryLaterException, InterruptedException {
-        long ownKeys;
+    private void checkSourceHasKeys(SnapshotInspector keys) throws RetryLaterException, InterruptedException {
+        long metadataKeyCount;
         try {
-            ownKeys = keys.ownOnly();
+            metadataKeyCount = keys.countIfOnlyMetadataKeys();
         } catch (IOException e) {
-            throw session.unreadable(generation, e);
+            throw session.spoolReadFailure(generation, e);
         }
-        if (ownKeys < 0 || !session.sweep().findsSome()) {
+        // Negative if the snapshot has keys other than a copy's metadata.
+        if (metadataKeyCount < 0 || !session.sweep().hasKeys()) {
             return;
         }
-        if (session.reader().keys() > ownKeys) {
+        if (session.reader().keyCount() > metadataKeyCount) {
             session.source().abandon(generation, "the source was empty");
             throw new RetryLaterException("the source was empty, and has keys now, which are asked for");
         }
         passBarrier(); // it may stay empty, and has no value to refuse
-        session.progress().sourceIsEmpty();
+        session.progress().onSourceEmpty();
         throw RetryLaterException.emptySource();
     }
 
     /** Fails if the target cannot hold some value, before the copy has replaced any key of the target. */
-    private void checkValuesFit(SnapshotKeys keys) throws RetryLaterException, InterruptedException {
+    private void checkValuesFit(SnapshotInspector keys) throws RetryLaterException, InterruptedException {
         BitSet slots = session.slots().get();
-        read(() -> keys.requireAllFit(
+        readSnapshot(() -> keys.requireTargetSupportsAllValues(
                 context.targetFormat(),
-                new ModuleTrial(session.primaries(), context.selection()),
-                context.losses(),
+                new ModuleTypeProbe(session.primaries(), context.selection()),
+                context.allowedLosses(),
                 (database, key) -> slots.get(KeySlot.of(key))
-                        && context.selection().takesAtSource(DatabaseKey.of(database, key))));
+                        && context.selection().selectsSourceKey(DatabaseKey.of(database, key))));
     }
 
     private void checkNoConflicts() throws RetryLaterException, InterruptedException {
-        String conflicts =
-                context.selection().map().isNone() ? null : session.reader().conflicts(context.selection());
+        String conflicts = context.selection().mapping().isIdentity()
+                ? null
+                : session.reader().findMappingConflicts(context.selection());
         if (conflicts != null) {
-            throw new OperatorNeededException("The copy stops, because " + conflicts + ". " + KeyMap.ADVICE);
+            throw new OperatorNeededException(
+                    "The copy stops, because " + conflicts + ". " + KeyMapping.CONFLICT_ADVICE);
         }
     }
 
-    private interface Walk {
+    private interface SnapshotRead {
         void run() throws IOException, RetryLaterException, InterruptedException;
     }
 
-    private void read(Walk walk) throws RetryLaterException, InterruptedException {
+    private void readSnapshot(SnapshotRead action) throws RetryLaterException, InterruptedException {
         try {
-            walk.run();
+            action.run();
         } catch (IOException e) {
-            throw session.unreadable(generation, e);
+            throw session.spoolReadFailure(generation, e);
         } catch (OperatorNeededException e) {
             throw session.discardSnapshot(generation, e);
         }

@@ -2,19 +2,19 @@ package dev.lockstep.sync.internal.psync;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.sink.SourceProcess;
-import dev.lockstep.sync.internal.server.Distance;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.source.KeyConflicts;
-import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.RoundTripTime;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.SourceProcess;
+import dev.lockstep.sync.internal.source.KeyConflicts;
+import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.internal.Keyspace;
@@ -32,28 +32,28 @@ final class SourceReader implements AutoCloseable {
     /* One transaction reads the value, its expiry time and the replication offset, so no write comes in between. It runs on the
      * primary, because a replica hides a key that has expired by its own clock before the primary deletes it. */
 
-    private static final long MOST_BYTES = 64L << 20;
+    private static final long MAX_VALUE_BYTES = 64L << 20;
     private static final long BATCH_BYTES = 32L << 20;
 
     /**
      * @param payload as DUMP gives it; null if there is no such key
-     * @param expireAt milliseconds since 1970; -1 if it does not expire
-     * @param history the replication id to which the offset belongs
+     * @param expireAtMillis milliseconds since 1970; -1 if it does not expire
+     * @param replicationId the replication id to which the offset belongs
      */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
-    record Value(DatabaseKey key, byte @Nullable [] payload, long expireAt, String history, long offset) {}
+    record Value(DatabaseKey key, byte @Nullable [] payload, long expireAtMillis, String replicationId, long offset) {}
 
     private final String shard;
     private final SourceNodes nodes;
-    private final LongSupplier room;
-    private Distance distance = Distance.NONE;
+    private final LongSupplier maxHeapBytes;
+    private RoundTripTime roundTripTime = RoundTripTime.ZERO;
 
     /**
      * @param nodes are closed by {@link #close}
-     * @param room how many bytes of the heap the values of a batch may take
+     * @param maxHeapBytes how many bytes of the heap the values of a batch may take
      */
-    SourceReader(String shard, SourceNodes nodes, LongSupplier room) {
-        this.room = room;
+    SourceReader(String shard, SourceNodes nodes, LongSupplier maxHeapBytes) {
+        this.maxHeapBytes = maxHeapBytes;
         this.shard = shard;
         this.nodes = nodes;
     }
@@ -66,42 +66,42 @@ final class SourceReader implements AutoCloseable {
      * @throws DivergenceException if it cannot: a value is too large, or the source does not allow it
      */
     List<Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        ServerConnection node = nodes.of(shard);
+        ServerConnection node = nodes.connectionTo(shard);
         boolean done = false;
         try {
-            List<DatabaseKey> batch = fitting(node, keys);
-            List<CommandWords> commands = new ArrayList<>();
-            int[] execs = new int[batch.size()];
+            List<DatabaseKey> batch = keysFittingInMemory(node, keys);
+            List<RespCommand> commands = new ArrayList<>();
+            int[] execIndexes = new int[batch.size()];
             int database = 0;
             for (int i = batch.size() - 1; i >= 0; i--) {
                 DatabaseKey key = batch.get(i);
                 if (key.database() != database) {
                     database = key.database();
-                    commands.add(CommandWords.select(database));
+                    commands.add(RespCommand.select(database));
                 }
                 // This deletes a key that has expired. Within the transaction, the deletion would come after the
                 // value's offset.
-                commands.add(node.expiries().about(key.bytes()));
-                commands.add(CommandWords.of("MULTI"));
-                commands.add(CommandWords.of(ascii("DUMP"), key.bytes()));
-                commands.add(node.expiries().about(key.bytes()));
-                commands.add(CommandWords.of("INFO", "replication"));
-                if (node.expiries() == ExpiryTimes.LEFT) {
-                    commands.add(CommandWords.of("TIME"));
+                commands.add(node.expiryQuery().commandFor(key.bytes()));
+                commands.add(RespCommand.of("MULTI"));
+                commands.add(RespCommand.of(ascii("DUMP"), key.bytes()));
+                commands.add(node.expiryQuery().commandFor(key.bytes()));
+                commands.add(RespCommand.of("INFO", "replication"));
+                if (node.expiryQuery() == ExpiryQuery.RELATIVE) {
+                    commands.add(RespCommand.of("TIME"));
                 }
-                execs[i] = commands.size();
-                commands.add(CommandWords.of("EXEC"));
+                execIndexes[i] = commands.size();
+                commands.add(RespCommand.of("EXEC"));
             }
             if (database != 0) {
-                commands.add(CommandWords.select(0));
+                commands.add(RespCommand.select(0));
             }
-            List<Reply> replies = node.askAll(commands);
+            List<Reply> replies = node.callAll(commands);
             for (Reply each : replies) {
-                node.accepted(each, CommandWords.of("DUMP"));
+                node.requireSuccess(each, RespCommand.of("DUMP"));
             }
             List<Value> values = new ArrayList<>();
             for (int i = 0; i < batch.size(); i++) {
-                values.add(value(batch.get(i), replies.get(execs[i]), node.expiries()));
+                values.add(parseValue(batch.get(i), replies.get(execIndexes[i]), node.expiryQuery()));
             }
             done = true;
             return values;
@@ -115,35 +115,35 @@ final class SourceReader implements AutoCloseable {
     }
 
     /** Those of the keys that a database has now. */
-    List<byte[]> existing(int database, List<byte[]> keys) throws RetryLaterException, InterruptedException {
-        return keys.isEmpty() ? keys : KeyConflicts.existing(nodes.of(shard), database, keys);
+    List<byte[]> existingKeys(int database, List<byte[]> keys) throws RetryLaterException, InterruptedException {
+        return keys.isEmpty() ? keys : KeyConflicts.existingKeys(nodes.connectionTo(shard), database, keys);
     }
 
     /** See {@link KeyConflicts#find}. */
     @Nullable
-    String conflicts(Selection selection) throws RetryLaterException, InterruptedException {
-        return KeyConflicts.find(nodes.of(shard), selection);
+    String findMappingConflicts(KeySelection selection) throws RetryLaterException, InterruptedException {
+        return KeyConflicts.find(nodes.connectionTo(shard), selection);
     }
 
     /** Whether a hash has none of these fields now, or is not there at all; false if the user may not ask. One answer for each. */
-    List<Boolean> lack(List<DatabaseKey> keys, List<Set<ByteBuffer>> fields)
+    List<Boolean> areFieldsMissing(List<DatabaseKey> keys, List<Set<ByteBuffer>> fields)
             throws RetryLaterException, InterruptedException {
-        List<CommandWords> commands = new ArrayList<>();
+        List<RespCommand> commands = new ArrayList<>();
         for (int i = 0; i < keys.size(); i++) {
-            List<byte[]> words =
+            List<byte[]> args =
                     new ArrayList<>(List.of(ascii("HMGET"), keys.get(i).bytes()));
             for (ByteBuffer field : fields.get(i)) {
                 byte[] name = new byte[field.remaining()];
                 field.duplicate().get(name);
-                words.add(name);
+                args.add(name);
             }
-            commands.add(CommandWords.select(keys.get(i).database()));
-            commands.add(CommandWords.of(words.toArray(byte[][]::new)));
+            commands.add(RespCommand.select(keys.get(i).database()));
+            commands.add(RespCommand.of(args.toArray(byte[][]::new)));
         }
         if (keys.stream().anyMatch(key -> key.database() != 0)) {
-            commands.add(CommandWords.select(0));
+            commands.add(RespCommand.select(0));
         }
-        List<Reply> replies = askAll(commands);
+        List<Reply> replies = callAll(commands);
         return IntStream.range(0, keys.size())
                 .mapToObj(i -> replies.get(2 * i) instanceof Reply.Status
                         && replies.get(2 * i + 1) instanceof Reply.Many many
@@ -152,31 +152,31 @@ final class SourceReader implements AutoCloseable {
     }
 
     /** The keys that fit into memory together. */
-    private List<DatabaseKey> fitting(ServerConnection node, List<DatabaseKey> keys)
+    private List<DatabaseKey> keysFittingInMemory(ServerConnection node, List<DatabaseKey> keys)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> sizes = new ArrayList<>();
         int database = 0;
         for (DatabaseKey key : keys) {
             if (key.database() != database) {
                 database = key.database();
-                node.send(CommandWords.select(database));
+                node.send(RespCommand.select(database));
             }
-            sizes.add(node.send(CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())));
+            sizes.add(node.send(RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())));
         }
         if (database != 0) {
-            node.send(CommandWords.select(0));
+            node.send(RespCommand.select(0));
         }
         List<DatabaseKey> batch = new ArrayList<>();
         long sum = 0;
         for (int i = 0; i < keys.size(); i++) {
             long size =
-                    node.await(sizes.get(i), CommandWords.of("MEMORY", "USAGE")).number(0);
-            if (size > MOST_BYTES) {
+                    node.await(sizes.get(i), RespCommand.of("MEMORY", "USAGE")).number(0);
+            if (size > MAX_VALUE_BYTES) {
                 throw new DivergenceException("the " + keys.get(i) + " has " + size + " bytes, more than the "
-                        + MOST_BYTES + " up to which a key is copied by itself");
+                        + MAX_VALUE_BYTES + " up to which a key is copied by itself");
             }
             sum += size;
-            if (sum <= Math.min(BATCH_BYTES, room.getAsLong()) || batch.isEmpty()) {
+            if (sum <= Math.min(BATCH_BYTES, maxHeapBytes.getAsLong()) || batch.isEmpty()) {
                 batch.add(keys.get(i));
             }
         }
@@ -185,37 +185,37 @@ final class SourceReader implements AutoCloseable {
 
     /** The primary's position, which is past every write that preceded this call. */
     Position position() throws RetryLaterException, InterruptedException {
-        return positionIn(nodes.of(shard).ask(CommandWords.of("INFO", "replication")));
+        return positionIn(nodes.connectionTo(shard).call(RespCommand.of("INFO", "replication")));
     }
 
     /** The primary's reply to a command, which may be an error. */
-    Reply ask(CommandWords question) throws RetryLaterException, InterruptedException {
-        return nodes.of(shard).askOrError(question);
+    Reply call(RespCommand command) throws RetryLaterException, InterruptedException {
+        return nodes.connectionTo(shard).callOrError(command);
     }
 
     boolean isRedisBefore7() {
         return nodes.isRedisBefore7(shard);
     }
 
-    /** As {@link #ask}, in one round trip. */
-    List<Reply> askAll(List<CommandWords> questions) throws RetryLaterException, InterruptedException {
-        return questions.isEmpty() ? List.of() : nodes.of(shard).askAll(questions);
+    /** As {@link #call}, in one round trip. */
+    List<Reply> callAll(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
+        return commands.isEmpty() ? List.of() : nodes.connectionTo(shard).callAll(commands);
     }
 
-    /** Finds out how far the primary is, if it answers. A single reply may be slow by chance. */
-    void measure() throws InterruptedException {
+    /** Measures twice, since a single reply may be slow by chance. */
+    void measureRoundTripTime() throws InterruptedException {
         try {
             position();
             position();
         } catch (RetryLaterException | OperatorNeededException e) {
-            // The stream may come from a replica while the primary is down. Later questions measure too.
+            // The stream may come from a replica while the primary is down. Later commands measure too.
         }
     }
 
-    /** Of the primary, when it last answered. */
-    Distance distance() {
-        distance = nodes.isConnected() ? nodes.distance() : distance;
-        return distance;
+    /** The round-trip time to the primary when it last answered. */
+    RoundTripTime roundTripTime() {
+        roundTripTime = nodes.isConnected() ? nodes.roundTripTime() : roundTripTime;
+        return roundTripTime;
     }
 
     Deployment deployment() {
@@ -224,28 +224,29 @@ final class SourceReader implements AutoCloseable {
 
     /** The address of the shard's primary, as text for the user. */
     String primary() throws RetryLaterException, InterruptedException {
-        return nodes.of(shard).toString();
+        return nodes.connectionTo(shard).toString();
     }
 
     SourceProcess process() throws RetryLaterException, InterruptedException {
         return SourceProcess.of(
-                ask(CommandWords.of("INFO", "server")).info(),
-                ask(CommandWords.of("INFO", "replication")).info());
+                call(RespCommand.of("INFO", "server")).info(),
+                call(RespCommand.of("INFO", "replication")).info());
     }
 
     /** How many keys the shard has now, in all databases. */
-    long keys() throws RetryLaterException, InterruptedException {
-        return Keyspace.keysIn(nodes.of(shard).keyspace());
+    long keyCount() throws RetryLaterException, InterruptedException {
+        return Keyspace.totalKeys(nodes.connectionTo(shard).keyspace());
     }
 
-    private static Value value(DatabaseKey key, Reply reply, ExpiryTimes expiries) throws RetryLaterException {
+    private static Value parseValue(DatabaseKey key, Reply reply, ExpiryQuery expiryQuery) throws RetryLaterException {
+        // The replies are DUMP, the expiry, INFO replication, and TIME if the expiry is relative.
         List<Reply> replies = reply.elements();
         for (Reply each : replies) {
             if (each instanceof Reply.Failure failure) {
                 throw new OperatorNeededException("it answered with " + failure.text());
             }
         }
-        int expected = expiries == ExpiryTimes.LEFT ? 4 : 3;
+        int expected = expiryQuery == ExpiryQuery.RELATIVE ? 4 : 3;
         if (replies.size() != expected) {
             throw new OperatorNeededException(
                     "its transaction had " + replies.size() + " answers; expected " + expected);
@@ -254,7 +255,10 @@ final class SourceReader implements AutoCloseable {
         return new Value(
                 key,
                 replies.get(0).bytes(),
-                Math.max(-1, expiries.of(replies.get(1), expected == 4 ? ExpiryTimes.millis(replies.get(3)) : 0)),
+                Math.max(
+                        -1,
+                        expiryQuery.toEpochMillis(
+                                replies.get(1), expected == 4 ? ExpiryQuery.parseTimeMillis(replies.get(3)) : 0)),
                 position.history(),
                 position.offset());
     }

@@ -1,47 +1,51 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.apply.Planner;
+import dev.lockstep.sync.internal.apply.ApplyPlanner;
 import dev.lockstep.sync.internal.command.AllowedLosses;
+import dev.lockstep.sync.internal.command.CommandAdapter;
 import dev.lockstep.sync.internal.command.CommandStream;
-import dev.lockstep.sync.internal.command.TargetFit;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.LargeCommands;
+import dev.lockstep.sync.internal.sink.LargeCommandBudget;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.TargetNode;
-import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Follows the stream of a source shard whose snapshot the target has, until it is stopped. Confined to one thread. */
+/**
+ * The main loop of a source shard's copy after its snapshot. It applies the replication stream, decides when the copy is live (has caught
+ * up), repairs suspect keys (keys that may differ in the target), and records the offset that the target's replicas have confirmed.
+ * Confined to one thread.
+ */
 final class StreamFollower {
 
-    private static final long SETTLE_EVERY = TimeUnit.SECONDS.toNanos(1);
-    private static final Duration MOST_REPAIR_LAG = Duration.ofSeconds(1);
-    private static final int TRANSACTION_COMMANDS = 2_048;
+    private static final long RECONCILE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final Duration MAX_REPAIR_LAG = Duration.ofSeconds(1);
+    private static final int MAX_TRANSACTION_COMMANDS = 2_048;
 
     /** The shard's copy, as the follower needs it. */
     interface Owner {
         boolean isStopped();
 
         /** Called at once, on an event loop, if a transaction failed and its effect is unknown. */
-        void diverged(String why);
+        void onDiverged(String reason);
 
-        /** Called repeatedly while the target is in step, and no key is known to differ. */
-        void inStep();
+        /** Called repeatedly while the target has caught up, and no key is known to differ. */
+        void onCaughtUp();
 
         /** Called repeatedly with the reason why the copy does not become live; empty if there is none. */
-        void stalled(String why);
+        void onStalled(String reason);
     }
 
     private final CopySession session;
     private final CopyContext context;
     private final ShardRecordWriter recordWriter;
     private final Generation generation;
-    private final @Nullable ShardGate gate;
+    private final @Nullable SlotMigrationCoordinator gate;
     private final Owner owner;
 
     /** @param gate null if the source has no slots */
@@ -49,7 +53,7 @@ final class StreamFollower {
             CopySession session,
             ShardRecordWriter recordWriter,
             Generation generation,
-            @Nullable ShardGate gate,
+            @Nullable SlotMigrationCoordinator gate,
             Owner owner) {
         this.session = session;
         this.context = session.context();
@@ -59,67 +63,74 @@ final class StreamFollower {
         this.owner = owner;
     }
 
-    /** @param doubts and {@code expiries}: including those of earlier sessions */
-    void run(KeysInDoubt doubts, ExpiryTable expiries, ExpiringKeys expiring, FlushGuard flushGuard)
+    /** {@code suspectKeys} and {@code expiries} include the entries from before a reconnect. */
+    void run(SuspectKeys suspectKeys, ExpiryTable expiries, ExpiringKeys expiringKeys, FlushGuard flushGuard)
             throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = recordWriter.record();
         generation.releaseSnapshot();
         ApplyQueue<TargetNode> queue = new ApplyQueue<>(
-                record.offset(), session.primaries().distance().batch(TRANSACTION_COMMANDS), session.primaries()::of);
-        session.store().checkpoints(record).forEach(queue::holds);
-        doubts.appliedUpTo(record.offset());
-        doubts.begin(session.doubtStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
-        session.reader().measure();
-        LateWrites lateWrites = new LateWrites(session, expiries, doubts);
-        Planner planner = new Planner(
-                new TargetFit(
+                record.offset(),
+                session.primaries().roundTripTime().scaleBatchSize(MAX_TRANSACTION_COMMANDS),
+                session.primaries()::nodeOf);
+        session.store().readCheckpoints(record).forEach(queue::restoreCheckpoint);
+        suspectKeys.setAppliedOffset(record.offset());
+        suspectKeys.restore(
+                session.suspectKeyStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
+        session.reader().measureRoundTripTime();
+        LateWriteDetector lateWrites = new LateWriteDetector(session, expiries, suspectKeys);
+        ApplyPlanner planner = new ApplyPlanner(
+                new CommandAdapter(
                         context.shape(),
                         context.targetFormat(),
-                        new AllowedLosses(context.losses(), context.leftOut())),
+                        new AllowedLosses(context.allowedLosses(), context.warnings())),
                 context.selection(),
-                context.wallClock(),
+                context.wallClockMillis(),
                 generation.arrivals());
-        planner.keepInPlace(context.fence()::keys);
+        planner.keepInDatabaseZero(context.fence()::keys);
         if (session.reader().isRedisBefore7()) {
             planner.expectClaimsOfDeletedEntries();
-        } else if (!context.targetFormat().knows(RdbFormat.REDIS_7)) {
-            planner.readClaimedEntries();
+        } else if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
+            planner.stripJustIdFromClaims();
         }
-        CatchUp catchUp = new CatchUp(recordWriter, planner, doubts, lateWrites, expiring, session, generation);
-        CommandStream stream =
-                new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK);
-        LargeCommands.Claim claim = context.memory().largeCommands().newClaim();
-        StreamCopy copy = new StreamCopy(
+        CatchUp catchUp =
+                new CatchUp(recordWriter, planner, suspectKeys, lateWrites, expiringKeys, session, generation);
+        CommandStream stream = new CommandStream(
+                generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK_BYTES);
+        LargeCommandBudget.Reservation reservation =
+                context.memory().largeCommands().newReservation();
+        StreamApplier applier = new StreamApplier(
                 session,
                 stream,
-                claim,
+                reservation,
                 record,
                 planner,
-                new TransactionSender(session, queue, record.copyId(), doubts, lateWrites, owner::diverged),
-                doubts,
+                new TransactionSender(session, queue, record.copyId(), suspectKeys, lateWrites, owner::onDiverged),
+                suspectKeys,
                 catchUp,
                 flushGuard,
-                gate == null ? null : gate.gate());
+                gate == null ? null : gate.slotGate());
         if (gate != null) {
-            gate.setStream(copy, planner, catchUp);
+            gate.setStream(applier, planner, catchUp);
         }
-        try (claim) {
-            follow(copy, catchUp, doubts, lateWrites);
+        try (reservation) {
+            follow(applier, catchUp, suspectKeys, lateWrites);
         }
-        copy.drain();
-        copy.confirmDoubts();
+        applier.drain();
+        applier.awaitSuspectKeysStored();
     }
 
-    private void follow(StreamCopy copy, CatchUp catchUp, KeysInDoubt doubts, LateWrites lateWrites)
+    private void follow(StreamApplier applier, CatchUp catchUp, SuspectKeys suspectKeys, LateWriteDetector lateWrites)
             throws RetryLaterException, InterruptedException, IOException {
-        DurableFrontier durable =
-                new DurableFrontier(session.replicated(), recordWriter.record().offset(), context.now());
-        KeyRepair repair = new KeyRepair(session, copy, doubts, lateWrites, recordWriter, gate);
-        Stall stall = new Stall(generation.end() - copy.frontier(), context.now());
-        boolean settled = gate == null;
+        DurableOffset durable =
+                new DurableOffset(session.replicaWait(), recordWriter.record().offset(), context.nowNanos());
+        KeyRepair repair = new KeyRepair(session, applier, suspectKeys, lateWrites, recordWriter, gate);
+        StallDetector stallDetector =
+                new StallDetector(generation.endOffset() - applier.appliedOffset(), context.nowNanos());
+        boolean slotsSettled = gate == null;
         boolean guardArmed = false;
-        Promptness promptness = new Promptness(generation.end(), context::now);
-        Promptness repairPromptness = new Promptness(generation.end(), context::now, MOST_REPAIR_LAG);
+        ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), context::nowNanos);
+        ApplyDelayTracker repairDelay =
+                new ApplyDelayTracker(generation.endOffset(), context::nowNanos, MAX_REPAIR_LAG);
         while (!owner.isStopped()) {
             if (catchUp.isLive() && !guardArmed) {
                 session.armLossGuard();
@@ -128,45 +139,57 @@ final class StreamFollower {
             // After a start, the record only says that an earlier process was live.
             if (recordWriter.phase() != ShardRecord.Phase.LIVE
                     || session.source().isStreaming()) {
-                session.progress().phase(recordWriter.phase());
+                session.progress().setPhase(recordWriter.phase());
             }
-            lateWrites.watchIfFar();
-            copy.applyAvailable(catchUp.mayWaitForStream());
-            session.check(generation);
+            lateWrites.enableIfHighLatency();
+            applier.applyAvailable(catchUp.mayWaitForStream());
+            session.checkHealth(generation);
             if (gate != null) {
-                gate.publish();
-                settled = gate.takeover().isDue(SETTLE_EVERY) ? gate.takeover().settle() : settled;
+                gate.publishProgress();
+                slotsSettled = gate.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)
+                        ? gate.takeover().reconcile()
+                        : slotsSettled;
             }
-            doubts.appliedUpTo(copy.frontier());
-            long lag = session.progress().stream(doubts.heldUpTo(), copy.frontier(), generation.end(), copy.units());
-            Trips trips = session.trips();
-            boolean prompt = promptness.isPrompt(copy.frontier(), generation.end(), trips.allowanceMillis());
-            LiveDecision.Stream stream =
-                    new LiveDecision.Stream(session.source().isStreaming(), lag, prompt, settled, trips);
-            long waiting = generation.end() - copy.frontier();
-            owner.stalled(
-                    stall.why(new Stall.State(catchUp.stage(), stream, waiting, copy.crossingNanos()), context.now()));
-            catchUp.advance(copy, stream);
+            suspectKeys.setAppliedOffset(applier.appliedOffset());
+            long lagMillis = session.progress()
+                    .onStreamProgress(
+                            suspectKeys.consistentOffset(),
+                            applier.appliedOffset(),
+                            generation.endOffset(),
+                            applier.unitCount());
+            Latencies latencies = session.latencies();
+            boolean isKeepingUp = applyDelay.isKeepingUp(
+                    applier.appliedOffset(), generation.endOffset(), latencies.allowanceMillis());
+            LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(
+                    session.source().isStreaming(), lagMillis, isKeepingUp, slotsSettled, latencies);
+            long backlogBytes = generation.endOffset() - applier.appliedOffset();
+            owner.onStalled(stallDetector.stallReason(
+                    new StallDetector.State(catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos()),
+                    context.nowNanos()));
+            catchUp.advance(applier, stream);
             boolean repairKeepsUp = false;
             if (LiveDecision.mayRepair(catchUp.stage())) {
                 repair.advance(generation);
                 repairKeepsUp = !repair.isDone()
-                        && repairPromptness.isPrompt(doubts.heldUpTo(), copy.frontier(), 2 * trips.allowanceMillis());
+                        && repairDelay.isKeepingUp(
+                                suspectKeys.consistentOffset(),
+                                applier.appliedOffset(),
+                                2 * latencies.allowanceMillis());
             } else {
                 repair.suspend();
             }
-            if (LiveDecision.goesLive(catchUp.stage(), repair.isDone(), repairKeepsUp)) {
+            if (LiveDecision.shouldGoLive(catchUp.stage(), repair.isDone(), repairKeepsUp)) {
                 catchUp.goLive();
-                owner.inStep();
+                owner.onCaughtUp();
             }
-            if (durable.poll(copy.resumable(), context.now())) {
-                copy.confirmDoubts();
+            if (durable.poll(applier.resumeOffset(), context.nowNanos())) {
+                applier.awaitSuspectKeysStored();
                 recordWriter.write(recordWriter
                         .record()
-                        .at(
-                                generation.historyAt(durable.offset()),
+                        .withPosition(
+                                generation.replicationIdAt(durable.offset()),
                                 durable.offset(),
-                                copy.databaseAt(durable.offset())));
+                                applier.databaseAt(durable.offset())));
                 generation.release(durable.offset());
             }
         }

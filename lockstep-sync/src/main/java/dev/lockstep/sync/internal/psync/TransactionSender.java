@@ -1,16 +1,16 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.command.Resp;
-import dev.lockstep.sync.internal.command.RespBytes;
+import dev.lockstep.sync.internal.command.RespBuffer;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.psync.SentTransaction.TransactionOutcome;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.SlotCheckpoint;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.sync.internal.psync.SentTransaction.Ending;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.failure.DivergenceException;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -21,7 +21,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Sends the queued transactions to the nodes of the target, and processes the replies. Confined to one thread. */
+/**
+ * Sends the queued transactions of one source shard to the target nodes, and processes the replies. An unexpected reply makes a command's
+ * keys suspect, so that they are copied again. Confined to one thread.
+ */
 final class TransactionSender {
     /* Each node gets the queued commands of its slots in one batch, and the next batch when all are answered. So a slower node gets
      * larger batches. */
@@ -33,37 +36,37 @@ final class TransactionSender {
     private static final long LONG_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** All transactions of a batch, or those up to the first that failed, which ends the session. */
-    private record Answered(TargetNode primary, List<Ending> endings) {}
+    private record CompletedBatch(TargetNode primary, List<TransactionOutcome> outcomes) {}
 
     private final ApplyQueue<TargetNode> queue;
     private final CopyContext context;
-    private final KeysInDoubt doubts;
-    private final LateWrites lateWrites;
-    private final DoubtStore doubtStore;
-    private final Consumer<String> diverged;
-    private final byte[] field;
-    private final byte[] checkpoint;
+    private final SuspectKeys suspectKeys;
+    private final LateWriteDetector lateWrites;
+    private final SuspectKeyStore suspectKeyStore;
+    private final Consumer<String> onDiverged;
+    private final byte[] checkpointField;
+    private final byte[] checkpointPrefix;
     private final List<TargetNode> nodes;
-    private final RespBytes collected = new RespBytes();
-    private final LinkedBlockingQueue<Answered> answered = new LinkedBlockingQueue<>();
-    private final Set<TargetNode> busy = new HashSet<>();
+    private final RespBuffer collected = new RespBuffer();
+    private final LinkedBlockingQueue<CompletedBatch> completedBatches = new LinkedBlockingQueue<>();
+    private final Set<TargetNode> busyNodes = new HashSet<>();
 
-    /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
+    /** @param onDiverged called at once, on an event loop, if a transaction failed and its effect is unknown */
     TransactionSender(
             CopySession session,
             ApplyQueue<TargetNode> queue,
             long copyId,
-            KeysInDoubt doubts,
-            LateWrites lateWrites,
-            Consumer<String> diverged) {
+            SuspectKeys suspectKeys,
+            LateWriteDetector lateWrites,
+            Consumer<String> onDiverged) {
         this.queue = queue;
         this.context = session.context();
-        this.doubts = doubts;
+        this.suspectKeys = suspectKeys;
         this.lateWrites = lateWrites;
-        this.doubtStore = session.doubtStore();
-        this.diverged = diverged;
-        this.field = TargetStore.fieldBytes(session.shardNumber());
-        this.checkpoint = Resp.ascii(SlotCheckpoint.beginning(copyId));
+        this.suspectKeyStore = session.suspectKeyStore();
+        this.onDiverged = onDiverged;
+        this.checkpointField = TargetStore.checkpointFieldBytes(session.shardNumber());
+        this.checkpointPrefix = Resp.ascii(SlotCheckpoint.prefix(copyId));
         this.nodes = session.primaries().all();
     }
 
@@ -78,7 +81,7 @@ final class TransactionSender {
      */
     void sendAndReceive(boolean mayReadMore) throws RetryLaterException, InterruptedException {
         sendAll();
-        if (busy.isEmpty()) {
+        if (busyNodes.isEmpty()) {
             return;
         }
         if (mayReadMore) {
@@ -86,7 +89,7 @@ final class TransactionSender {
             sendAll();
         } else {
             // Units that arrive meanwhile are read before the next batch.
-            receiveAll(busy.size() < queue.nodes().size() ? REPLY_WAIT_NANOS : LONG_WAIT_NANOS);
+            receiveAll(busyNodes.size() < queue.nodes().size() ? REPLY_WAIT_NANOS : LONG_WAIT_NANOS);
         }
     }
 
@@ -101,36 +104,36 @@ final class TransactionSender {
 
     /** Processes the finished transactions; waits if there is none. */
     private void receiveAll(long waitNanos) throws RetryLaterException, InterruptedException {
-        Answered batch = answered.poll(waitNanos, TimeUnit.NANOSECONDS);
-        for (; batch != null; batch = answered.poll()) {
-            for (Ending ending : batch.endings()) {
-                receive(batch.primary(), ending);
+        CompletedBatch batch = completedBatches.poll(waitNanos, TimeUnit.NANOSECONDS);
+        for (; batch != null; batch = completedBatches.poll()) {
+            for (TransactionOutcome outcome : batch.outcomes()) {
+                receive(batch.primary(), outcome);
             }
-            busy.remove(batch.primary());
+            busyNodes.remove(batch.primary());
         }
-        doubtStore.send(doubts);
+        suspectKeyStore.send(suspectKeys);
     }
 
-    /** Waits until the target has the keys that replies have put in doubt. Call it before the recorded offset passes them. */
-    void confirmDoubts() throws RetryLaterException, InterruptedException {
-        doubtStore.confirm();
+    /** Waits until the target has stored the keys that replies have made suspect. Call it before the recorded offset passes them. */
+    void awaitSuspectKeysStored() throws RetryLaterException, InterruptedException {
+        suspectKeyStore.awaitReplies();
     }
 
-    void storeDoubts() throws RetryLaterException, InterruptedException {
-        doubtStore.keep(doubts);
+    void persistSuspectKeys() throws RetryLaterException, InterruptedException {
+        suspectKeyStore.persist(suspectKeys);
     }
 
     private void checkConnections() throws RetryLaterException {
         for (TargetNode primary : nodes) {
-            primary.check();
+            primary.throwIfFailed();
         }
     }
 
     private void sendAll() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : queue.nodes()) {
-            if (!busy.contains(primary)) {
+            if (!busyNodes.contains(primary)) {
                 List<ApplyQueue.Transaction> taken =
-                        queue.take(primary, primary.link().distance().batch(BATCH_BYTES));
+                        queue.take(primary, primary.link().roundTripTime().scaleBatchSize(BATCH_BYTES));
                 if (!taken.isEmpty()) {
                     send(primary, taken);
                 }
@@ -145,36 +148,36 @@ final class TransactionSender {
         int replies = 0;
         long bytes = 0;
         for (ApplyQueue.Transaction transaction : transactions) {
-            SentTransaction each = new SentTransaction(transaction, doubts, batch.ended);
+            SentTransaction each = new SentTransaction(transaction, suspectKeys, batch.onComplete);
             batch.sent.add(each);
             commands += transaction.commands().size();
-            replies += each.replies();
+            replies += each.replyCount();
             bytes += each.bytes();
         }
-        primary.take(commands);
+        primary.throttleKeys(commands);
         ByteBuf out = primary.link().buffer((int) Math.min(bytes, Integer.MAX_VALUE));
         for (SentTransaction each : batch.sent) {
-            each.writeTo(collected, out, context.checkpointKey(each.slot()), field, checkpoint);
-            each.carryIfLarge(primary);
+            each.writeTo(collected, out, context.checkpointKey(each.slot()), checkpointField, checkpointPrefix);
+            each.trackIfLarge(primary);
         }
-        collected.moveTo(out);
-        busy.add(primary);
+        collected.drainTo(out);
+        busyNodes.add(primary);
         primary.send(out, replies, batch);
     }
 
     /** The transactions that one node has got together. It wakes the copy's thread once. Confined to the event loop when it is sent. */
     private final class Batch implements Consumer<Reply> {
         final List<SentTransaction> sent;
-        final Consumer<Ending> ended = this::ended;
+        final Consumer<TransactionOutcome> onComplete = this::onComplete;
         private final TargetNode primary;
-        private final List<Ending> endings;
+        private final List<TransactionOutcome> outcomes;
         private int current;
         private boolean hasFailed;
 
         Batch(TargetNode primary, int transactions) {
             this.primary = primary;
             this.sent = new ArrayList<>(transactions);
-            this.endings = new ArrayList<>(transactions);
+            this.outcomes = new ArrayList<>(transactions);
         }
 
         @Override
@@ -182,42 +185,43 @@ final class TransactionSender {
             sent.get(current).accept(reply);
         }
 
-        private void ended(Ending ending) {
+        private void onComplete(TransactionOutcome outcome) {
             current++;
-            if (ending.trouble() != null) {
-                diverged.accept(ending.trouble());
+            if (outcome.execError() != null) {
+                onDiverged.accept(outcome.execError());
             }
             if (!hasFailed) {
-                endings.add(ending);
-                hasFailed = ending.refusal() != null || ending.trouble() != null;
+                outcomes.add(outcome);
+                hasFailed = outcome.refusal() != null || outcome.execError() != null;
                 if (hasFailed || current == sent.size()) {
-                    answered.add(new Answered(primary, endings));
+                    completedBatches.add(new CompletedBatch(primary, outcomes));
                 }
             }
         }
     }
 
-    private void receive(TargetNode primary, Ending ending) throws RetryLaterException, InterruptedException {
-        ApplyQueue.Transaction transaction = ending.transaction();
+    private void receive(TargetNode primary, TransactionOutcome outcome)
+            throws RetryLaterException, InterruptedException {
+        ApplyQueue.Transaction transaction = outcome.transaction();
 
-        Reply.Failure refusal = ending.refusal();
-        if (refusal != null && refusal.isPassing()) {
-            throw new RetryLaterException(primary.node() + " answered: " + refusal.text(), refusal.code());
+        Reply.Failure refusal = outcome.refusal();
+        if (refusal != null && refusal.isTransient()) {
+            throw new RetryLaterException(primary.address() + " answered: " + refusal.text(), refusal.code());
         }
         if (refusal != null) {
             throw new OperatorNeededException(
-                    primary.node() + " refused a command of the units up to offset " + transaction.end() + ": "
+                    primary.address() + " refused a command of the units up to offset " + transaction.endOffset() + ": "
                             + refusal.text() + ". Nothing was left out; fix the cause, and start again");
         }
-        if (ending.trouble() != null) {
+        if (outcome.execError() != null) {
             throw new DivergenceException(
-                    "the transaction up to offset " + transaction.end() + " went wrong: " + ending.trouble());
+                    "the transaction up to offset " + transaction.endOffset() + " went wrong: " + outcome.execError());
         }
-        doubts.addReported();
-        lateWrites.committed(transaction.commands());
-        if (!doubts.isEmpty()) {
-            transaction.commands().forEach(command -> doubts.follow(command.database(), command.words()));
+        suspectKeys.addReported();
+        lateWrites.onCommitted(transaction.commands());
+        if (!suspectKeys.isEmpty()) {
+            transaction.commands().forEach(command -> suspectKeys.propagate(command.database(), command.args()));
         }
-        queue.committed(transaction);
+        queue.onCommitted(transaction);
     }
 }

@@ -2,7 +2,7 @@
  * Copies each shard of a source as a replica would: its snapshot, and then each change of its stream exactly once.
  *
  * <p>{@link dev.lockstep.sync.internal.psync.ShardCopy} is the place to begin reading. In a Redis Cluster,
- * {@link dev.lockstep.sync.internal.psync.Custody} orders the shards' streams while slots move.
+ * {@link dev.lockstep.sync.internal.psync.SlotCoverage} orders the shards' streams while slots move.
  */
 @NullMarked
 package dev.lockstep.sync.internal.psync;

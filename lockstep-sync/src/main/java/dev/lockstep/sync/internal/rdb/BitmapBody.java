@@ -7,31 +7,34 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 
-/** A compressed bitmap of Redis 8.12, written as the string that has the same bits. Holds only the compressed bytes. */
-final class BitmapBody implements Body {
+/**
+ * Converts a compressed bitmap of Redis 8.12 into the RESTORE payload of a string with the same bits. Holds only the compressed bytes in
+ * memory.
+ */
+final class BitmapBody implements PayloadBody {
     /* The portable form of a 64-bit Roaring bitmap: a count of buckets, and for each the high 32 bits of its offsets and a 32-bit
      * bitmap. That has containers for 65,536 offsets each: a list of offsets, all bits, or runs. */
 
-    private static final int WITHOUT_RUNS = 12_346;
-    private static final int WITH_RUNS = 12_347;
-    private static final int FEWEST_WITH_PLACES = 4;
-    private static final int MOST_LISTED = 4096;
+    private static final int COOKIE_WITHOUT_RUNS = 12_346;
+    private static final int COOKIE_WITH_RUNS = 12_347;
+    private static final int MIN_CONTAINERS_WITH_OFFSET_HEADER = 4;
+    private static final int MAX_ARRAY_CARDINALITY = 4096;
     private static final int CONTAINER_BYTES = 8192;
     private static final byte[] ZEROS = new byte[CONTAINER_BYTES];
 
-    private final long bytes;
+    private final long stringLength;
     private final long length;
-    private final Piece compressed;
+    private final LazyString compressed;
 
     BitmapBody(StoredValue value) throws IOException, InterruptedException, RetryLaterException {
         RdbWindow window = value.open();
-        this.bytes = window.count();
-        this.compressed = Piece.read(window, value.bytes());
-        PayloadOutput head = PayloadOutput.counting();
-        head.number(bytes);
-        this.length = head.length() + Math.min(bytes, Long.MAX_VALUE / 2);
+        this.stringLength = window.readCount();
+        this.compressed = LazyString.read(window, value.bytes());
+        PayloadOutput header = PayloadOutput.counting();
+        header.writeLength(stringLength);
+        this.length = header.length() + Math.min(stringLength, Long.MAX_VALUE / 2);
         // Damage must show before a part of the payload has been sent.
-        containers(PayloadOutput.counting());
+        writeContainers(PayloadOutput.counting());
     }
 
     @Override
@@ -41,64 +44,66 @@ final class BitmapBody implements Body {
 
     @Override
     public void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
-        out.number(bytes);
-        out.zeros(bytes - containers(out));
+        out.writeLength(stringLength);
+        out.writeZeros(stringLength - writeContainers(out));
     }
 
     /** Writes the string up to the end of the last container, and returns how many bytes those were. */
-    private long containers(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
+    private long writeContainers(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
         ByteBuffer in = ByteBuffer.wrap(compressed.bytes()).order(ByteOrder.LITTLE_ENDIAN);
         long start = out.length();
         try {
             for (long buckets = in.getLong(); buckets > 0; buckets--) {
-                bucket(in, out, start);
+                writeBucket(in, out, start);
             }
         } catch (BufferUnderflowException e) {
-            throw damage();
+            throw corruptBitmap();
         }
         if (in.hasRemaining()) {
-            throw damage();
+            throw corruptBitmap();
         }
         return out.length() - start;
     }
 
-    private void bucket(ByteBuffer in, PayloadOutput out, long start) throws InterruptedException, RetryLaterException {
+    private void writeBucket(ByteBuffer in, PayloadOutput out, long start)
+            throws InterruptedException, RetryLaterException {
         long high = Integer.toUnsignedLong(in.getInt());
         int cookie = in.getInt();
-        boolean withRuns = (cookie & 0xffff) == WITH_RUNS;
-        int count = withRuns ? (cookie >>> 16) + 1 : cookie == WITHOUT_RUNS ? in.getInt() : -1;
+        boolean withRuns = (cookie & 0xffff) == COOKIE_WITH_RUNS;
+        int count = withRuns ? (cookie >>> 16) + 1 : cookie == COOKIE_WITHOUT_RUNS ? in.getInt() : -1;
         if (count < 0 || count > 1 << 16) {
-            throw damage();
+            throw corruptBitmap();
         }
-        ByteBuffer isRuns = take(in, withRuns ? (count + 7) / 8 : 0);
-        ByteBuffer heads = take(in, 4 * count);
-        take(in, !withRuns || count >= FEWEST_WITH_PLACES ? 4 * count : 0);
+        ByteBuffer runFlags = readBytes(in, withRuns ? (count + 7) / 8 : 0);
+        ByteBuffer containerHeaders = readBytes(in, 4 * count);
+        readBytes(in, !withRuns || count >= MIN_CONTAINERS_WITH_OFFSET_HEADER ? 4 * count : 0);
         byte[] bits = new byte[CONTAINER_BYTES];
         for (int i = 0; i < count; i++) {
-            long first = (high << 16 | heads.getChar()) * CONTAINER_BYTES;
-            container(in, withRuns && (isRuns.get(i / 8) >> (i % 8) & 1) == 1, heads.getChar() + 1, bits);
+            long first = (high << 16 | containerHeaders.getChar()) * CONTAINER_BYTES;
+            decodeContainer(
+                    in, withRuns && (runFlags.get(i / 8) >> (i % 8) & 1) == 1, containerHeaders.getChar() + 1, bits);
             long gap = first - (out.length() - start);
-            int used = (int) Math.min(CONTAINER_BYTES, bytes - Math.min(bytes, first));
+            int used = (int) Math.min(CONTAINER_BYTES, stringLength - Math.min(stringLength, first));
             if (gap < 0 || used == 0 || !Arrays.equals(bits, used, bits.length, ZEROS, used, bits.length)) {
-                throw damage();
+                throw corruptBitmap();
             }
-            out.zeros(gap);
-            out.bytes(bits, used);
+            out.writeZeros(gap);
+            out.writeBytes(bits, used);
         }
     }
 
     /** In a string the lowest offset is the highest bit of its byte; in Roaring it is the lowest. */
-    private static void container(ByteBuffer in, boolean runs, int offsets, byte[] bits) {
+    private static void decodeContainer(ByteBuffer in, boolean runs, int cardinality, byte[] bits) {
         Arrays.fill(bits, (byte) 0);
         if (runs) {
             for (int left = in.getChar(); left > 0; left--) {
                 int from = in.getChar();
-                set(bits, from, from + in.getChar());
+                setBits(bits, from, from + in.getChar());
             }
-        } else if (offsets <= MOST_LISTED) {
-            for (int left = offsets; left > 0; left--) {
+        } else if (cardinality <= MAX_ARRAY_CARDINALITY) {
+            for (int left = cardinality; left > 0; left--) {
                 int offset = in.getChar();
-                set(bits, offset, offset);
+                setBits(bits, offset, offset);
             }
         } else {
             for (int i = 0; i < bits.length; i++) {
@@ -107,22 +112,22 @@ final class BitmapBody implements Body {
         }
     }
 
-    private static void set(byte[] bits, int first, int last) {
+    private static void setBits(byte[] bits, int first, int last) {
         if (last >= 8 * bits.length) {
-            throw damage();
+            throw corruptBitmap();
         }
         for (int offset = first; offset <= last; offset++) {
             bits[offset / 8] = (byte) (bits[offset / 8] | 0x80 >> (offset % 8));
         }
     }
 
-    private static ByteBuffer take(ByteBuffer in, int many) {
-        byte[] taken = new byte[many];
+    private static ByteBuffer readBytes(ByteBuffer in, int count) {
+        byte[] taken = new byte[count];
         in.get(taken);
         return ByteBuffer.wrap(taken).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    private static RdbDamageException damage() {
+    private static RdbDamageException corruptBitmap() {
         return new RdbDamageException("a bitmap is not in the portable form of Roaring, or has bits beyond its length");
     }
 }

@@ -9,59 +9,63 @@ import java.util.Set;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Rewrites a list, set, sorted set or hash as a count and its elements. It holds one element in memory at a time. */
-final class CollectionBody implements Body {
+/** Re-encodes a list, set, sorted set or hash for RESTORE as a count and its elements. It holds one element in memory at a time. */
+final class CollectionBody implements PayloadBody {
 
     /** Redis keeps the time of an element in 48 bits. */
-    private static final long LATEST_OF_REDIS = (1L << 48) - 1;
+    private static final long MAX_REDIS_EXPIRY_MILLIS = (1L << 48) - 1;
 
-    private static final int LONGEST_SCORE = 252;
+    private static final int MAX_SCORE_LENGTH = 252;
 
     private final StoredValue value;
-    private final RdbType as;
-    private final LongUnaryOperator times;
+    private final RdbType targetType;
+    private final LongUnaryOperator expiryMapper;
     private final long length;
     private long count;
-    private long earliest = Long.MAX_VALUE;
-    private long latest = Elements.NEVER;
+    private long minExpiryMillis = Long.MAX_VALUE;
+    private long maxExpiryMillis = ElementReader.NO_EXPIRY;
 
     /**
      * Reads the value once, since the count and the earliest time stand before the elements.
      *
-     * @param times gives the expiry time that is written for an element
+     * @param expiryMapper gives the expiry time that is written for an element
      */
-    CollectionBody(StoredValue value, RdbType as, LongUnaryOperator times)
+    CollectionBody(StoredValue value, RdbType targetType, LongUnaryOperator expiryMapper)
             throws IOException, InterruptedException, RetryLaterException {
-        this.times = times;
+        this.expiryMapper = expiryMapper;
         this.value = value;
-        this.as = as;
+        this.targetType = targetType;
         PayloadOutput counted = PayloadOutput.counting();
-        read((name, valueOrScore, expireAt) -> {
+        read((name, valueOrScore, expireAtMillis) -> {
             count++;
-            if (expireAt != Elements.NEVER) {
-                earliest = Math.min(earliest, expireAt);
-                latest = Math.max(latest, expireAt);
+            if (expireAtMillis != ElementReader.NO_EXPIRY) {
+                minExpiryMillis = Math.min(minExpiryMillis, expireAtMillis);
+                maxExpiryMillis = Math.max(maxExpiryMillis, expireAtMillis);
             }
-            element(counted, name, valueOrScore, expireAt);
+            writeElement(counted, name, valueOrScore, expireAtMillis);
         });
-        head(counted);
+        writeHeader(counted);
         this.length = counted.length();
-        if (hasTimesOfRedis() && latest > LATEST_OF_REDIS) {
-            throw new OperatorNeededException(value.type() + " has an element that expires at " + latest
-                    + " ms, and Redis takes times up to " + LATEST_OF_REDIS
+        if (usesRedisExpiryEncoding() && maxExpiryMillis > MAX_REDIS_EXPIRY_MILLIS) {
+            throw new OperatorNeededException(value.type() + " has an element that expires at " + maxExpiryMillis
+                    + " ms, and Redis takes times up to " + MAX_REDIS_EXPIRY_MILLIS
                     + ". Give it a time that is sooner, or leave the key out with --exclude.");
         }
     }
 
-    private void read(Elements.Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
-        Elements.of(
+    private void read(ElementReader.Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
+        ElementReader.forEach(
                 value,
-                (name, valueOrScore, expireAt) -> receiver.element(
-                        name, valueOrScore, expireAt == Elements.NEVER ? expireAt : times.applyAsLong(expireAt)));
+                (name, valueOrScore, expireAtMillis) -> receiver.onElement(
+                        name,
+                        valueOrScore,
+                        expireAtMillis == ElementReader.NO_EXPIRY
+                                ? expireAtMillis
+                                : expiryMapper.applyAsLong(expireAtMillis)));
     }
 
-    private boolean hasTimesOfRedis() {
-        return as == RdbType.HASH_METADATA || as == RdbType.SET_METADATA;
+    private boolean usesRedisExpiryEncoding() {
+        return targetType == RdbType.HASH_METADATA || targetType == RdbType.SET_METADATA;
     }
 
     @Override
@@ -71,50 +75,54 @@ final class CollectionBody implements Body {
 
     @Override
     public Set<Loss> losses() {
-        return latest == Elements.NEVER ? Set.of() : value.type().mayLoseAs(as);
+        return maxExpiryMillis == ElementReader.NO_EXPIRY
+                ? Set.of()
+                : value.type().possibleLossesAs(targetType);
     }
 
     @Override
     public void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
-        head(out);
-        read((name, valueOrScore, expireAt) -> element(out, name, valueOrScore, expireAt));
+        writeHeader(out);
+        read((name, valueOrScore, expireAtMillis) -> writeElement(out, name, valueOrScore, expireAtMillis));
     }
 
-    private void head(PayloadOutput out) throws InterruptedException, RetryLaterException {
-        if (hasTimesOfRedis()) {
-            out.int64(latest == Elements.NEVER ? 0 : earliest);
+    private void writeHeader(PayloadOutput out) throws InterruptedException, RetryLaterException {
+        if (usesRedisExpiryEncoding()) {
+            out.writeLongLE(maxExpiryMillis == ElementReader.NO_EXPIRY ? 0 : minExpiryMillis);
         }
-        out.number(count);
+        out.writeLength(count);
     }
 
-    private void element(PayloadOutput out, Piece name, @Nullable Piece valueOrScore, long expireAt)
+    private void writeElement(
+            PayloadOutput out, LazyString name, @Nullable LazyString valueOrScore, long expireAtMillis)
             throws IOException, InterruptedException, RetryLaterException {
-        if (hasTimesOfRedis() && expireAt == Elements.NEVER) {
-            out.number(0);
-        } else if (hasTimesOfRedis()) {
-            out.wideNumber(expireAt - earliest + 1); // so that its length does not depend on the earliest time
+        if (usesRedisExpiryEncoding() && expireAtMillis == ElementReader.NO_EXPIRY) {
+            out.writeLength(0);
+        } else if (usesRedisExpiryEncoding()) {
+            out.writeWideLength(
+                    expireAtMillis - minExpiryMillis + 1); // so that its length does not depend on the earliest time
         }
         name.writeTo(out);
-        if (valueOrScore != null && as == RdbType.ZSET) {
-            score(out, valueOrScore.bytes());
+        if (valueOrScore != null && targetType == RdbType.ZSET) {
+            writeScore(out, valueOrScore.bytes());
         } else if (valueOrScore != null) {
             valueOrScore.writeTo(out);
         }
-        if (as == RdbType.HASH_2 || as == RdbType.SET_2) {
-            out.int64(expireAt == Elements.NEVER ? -1 : expireAt);
+        if (targetType == RdbType.HASH_2 || targetType == RdbType.SET_2) {
+            out.writeLongLE(expireAtMillis == ElementReader.NO_EXPIRY ? -1 : expireAtMillis);
         }
     }
 
-    private static void score(PayloadOutput out, byte[] text) throws InterruptedException, RetryLaterException {
-        if (text.length > LONGEST_SCORE) {
+    private static void writeScore(PayloadOutput out, byte[] text) throws InterruptedException, RetryLaterException {
+        if (text.length > MAX_SCORE_LENGTH) {
             throw new RdbDamageException("a score has " + text.length + " characters");
         }
         switch (new String(text, US_ASCII)) {
-            case "inf" -> out.octet(254);
-            case "-inf" -> out.octet(255);
+            case "inf" -> out.writeByte(254);
+            case "-inf" -> out.writeByte(255);
             default -> {
-                out.octet(text.length);
-                out.bytes(text);
+                out.writeByte(text.length);
+                out.writeBytes(text);
             }
         }
     }

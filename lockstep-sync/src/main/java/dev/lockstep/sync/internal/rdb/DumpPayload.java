@@ -16,49 +16,50 @@ public final class DumpPayload {
 
     private static final int FUNCTION = RdbType.FUNCTION.code;
     /** The default of proto-max-bulk-len. A small bitmap can stand for a far longer string. */
-    private static final int MOST_BYTES = 512 << 20;
+    private static final int MAX_CONVERTED_BYTES = 512 << 20;
 
     private DumpPayload() {}
 
     /**
      * The same value for the target; the same array if nothing has to be changed.
      *
-     * @param allowed the parts that the value may lose
-     * @param leftOut receives a warning for each part that it lost
+     * @param allowedLosses the parts that the value may lose
+     * @param warnings receives a warning for each part that it lost
      * @throws OperatorNeededException if it is damaged, or the target cannot hold it without another loss
      */
-    public static byte[] forTarget(byte[] payload, RdbFormat target, Set<Loss> allowed, Consumer<String> leftOut) {
-        RdbFormat written = RdbFormat.ofPayload(payload);
-        long seen = ByteBuffer.wrap(payload, payload.length - Long.BYTES, Long.BYTES)
+    public static byte[] forTarget(
+            byte[] payload, RdbFormat target, Set<Loss> allowedLosses, Consumer<String> warnings) {
+        RdbFormat sourceFormat = RdbFormat.ofPayload(payload);
+        long storedChecksum = ByteBuffer.wrap(payload, payload.length - Long.BYTES, Long.BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN)
                 .getLong();
-        long sum = Crc64.update(0, payload, 0, payload.length - Long.BYTES);
-        if (seen != 0 && seen != sum) {
+        long computedChecksum = Crc64.update(0, payload, 0, payload.length - Long.BYTES);
+        if (storedChecksum != 0 && storedChecksum != computedChecksum) {
             throw new OperatorNeededException("A payload of " + payload.length + " bytes has the checksum "
-                    + Long.toHexString(seen) + ", and its bytes give " + Long.toHexString(sum)
+                    + Long.toHexString(storedChecksum) + ", and its bytes give " + Long.toHexString(computedChecksum)
                     + ": it was damaged on its way");
         }
-        if (seen != 0 && target.knows(written)) {
+        if (storedChecksum != 0 && target.supports(sourceFormat)) {
             return payload;
         }
-        if (payload.length <= RestorePayload.FOOTER) {
-            return stamped(payload, RdbType.FUNCTION.since().version()); // no library at all
+        if (payload.length <= RestorePayload.FOOTER_BYTES) {
+            return withVersion(payload, RdbType.FUNCTION.since().version()); // no library at all
         }
         if (Byte.toUnsignedInt(payload[0]) == FUNCTION) {
-            RestoreStamp stamp = RestoreStamp.of(RdbType.FUNCTION, target);
-            if (!stamp.isAccepted()) {
-                throw librariesRefused(stamp);
+            RestoreEncoding encoding = RestoreEncoding.of(RdbType.FUNCTION, target);
+            if (!encoding.isAccepted()) {
+                throw librariesRefused(encoding);
             }
-            return stamped(payload, stamp.version());
+            return withVersion(payload, encoding.version());
         }
-        Conversion conversion = conversion(payload, target, allowed);
-        if (conversion.length() > Math.max(MOST_BYTES, payload.length)) {
+        ConvertedValue conversion = convert(payload, target, allowedLosses);
+        if (conversion.length() > Math.max(MAX_CONVERTED_BYTES, payload.length)) {
             throw new OperatorNeededException("in the form that the target reads the value has " + conversion.length()
-                    + " bytes, and sync rewrites up to " + MOST_BYTES
+                    + " bytes, and sync rewrites up to " + MAX_CONVERTED_BYTES
                     + " in memory. Leave the key out with --exclude.");
         }
-        conversion.warnings().forEach(leftOut);
-        return reading(payload, conversion::bytes);
+        conversion.warnings().forEach(warnings);
+        return readInMemory(payload, conversion::bytes);
     }
 
     /**
@@ -66,44 +67,46 @@ public final class DumpPayload {
      *
      * @throws OperatorNeededException if it is damaged, or the target cannot hold it without a loss that is not allowed
      */
-    public static Conversion conversion(byte[] payload, RdbFormat target, Set<Loss> allowed) {
-        return reading(payload, () -> Conversion.of(value(payload), target, allowed));
+    public static ConvertedValue convert(byte[] payload, RdbFormat target, Set<Loss> allowedLosses) {
+        return readInMemory(payload, () -> ConvertedValue.of(parseValue(payload), target, allowedLosses));
     }
 
     /** The failure for a target that has no functions. */
-    public static OperatorNeededException librariesRefused(RestoreStamp stamp) {
-        return new OperatorNeededException("The function libraries cannot be copied: " + stamp.refusal()
+    public static OperatorNeededException librariesRefused(RestoreEncoding encoding) {
+        return new OperatorNeededException("The function libraries cannot be copied: " + encoding.refusal()
                 + " Remove them at the source with FUNCTION DELETE, or choose a newer target.");
     }
 
-    private static StoredValue value(byte[] payload) throws IOException, InterruptedException {
-        RdbFormat written = RdbFormat.ofPayload(payload);
-        int end = payload.length - RestorePayload.FOOTER;
+    private static StoredValue parseValue(byte[] payload) throws IOException, InterruptedException {
+        RdbFormat sourceFormat = RdbFormat.ofPayload(payload);
+        int end = payload.length - RestorePayload.FOOTER_BYTES;
         SnapshotBytes bytes = SnapshotBytes.of(payload, 0, end);
         RdbWindow window = RdbWindow.over(bytes, 0);
-        KeyMarks marks = KeyMarks.NONE;
-        int code = window.octet();
-        for (; KeyMarks.begins(code, written); code = window.octet()) {
-            marks = marks.and(code, window, bytes);
+        KeyAttributes attributes = KeyAttributes.NONE;
+        int code = window.readUnsignedByte();
+        for (; KeyAttributes.isAttributeOpcode(code, sourceFormat); code = window.readUnsignedByte()) {
+            attributes = attributes.readNext(code, window, bytes);
         }
-        RdbType type = RdbType.of(code, written);
+        RdbType type = RdbType.of(code, sourceFormat);
         if (type == null) {
-            throw new OperatorNeededException("A payload of the form " + written.version() + " (" + written.servers()
+            throw new OperatorNeededException("A payload of the form " + sourceFormat.version() + " ("
+                    + sourceFormat.releases()
                     + ") begins with " + code + ", which is no type that is known. Leave the key out with --exclude, or"
                     + " use a version of Lockstep that knows this server");
         }
         int from = (int) window.position();
-        return new StoredValue(type, SnapshotBytes.of(payload, from, end), end - from, marks, new Templates(bytes));
+        return new StoredValue(
+                type, SnapshotBytes.of(payload, from, end), end - from, attributes, new HashTemplates(bytes));
     }
 
-    interface Reading<T> {
+    interface PayloadRead<T> {
         T read() throws IOException, InterruptedException, RetryLaterException;
     }
 
     /** Bytes in memory neither wait nor fail, so only damage can go wrong. */
-    static <T> T reading(byte[] payload, Reading<T> reading) {
+    static <T> T readInMemory(byte[] payload, PayloadRead<T> action) {
         try {
-            return reading.read();
+            return action.read();
         } catch (IOException | RetryLaterException | RdbDamageException e) {
             throw new OperatorNeededException(
                     "A payload of " + payload.length + " bytes is damaged: " + e.getMessage(), e);
@@ -114,12 +117,12 @@ public final class DumpPayload {
     }
 
     /** With another version, and the checksum that goes with it. */
-    private static byte[] stamped(byte[] payload, int version) {
-        byte[] stamped = payload.clone();
-        int at = payload.length - RestorePayload.FOOTER;
-        ByteBuffer footer = ByteBuffer.wrap(stamped).order(ByteOrder.LITTLE_ENDIAN);
-        footer.putShort(at, (short) version);
-        footer.putLong(at + 2, Crc64.update(0, stamped, 0, at + 2));
-        return stamped;
+    private static byte[] withVersion(byte[] payload, int version) {
+        byte[] result = payload.clone();
+        int footerOffset = payload.length - RestorePayload.FOOTER_BYTES;
+        ByteBuffer footer = ByteBuffer.wrap(result).order(ByteOrder.LITTLE_ENDIAN);
+        footer.putShort(footerOffset, (short) version);
+        footer.putLong(footerOffset + 2, Crc64.update(0, result, 0, footerOffset + 2));
+        return result;
     }
 }

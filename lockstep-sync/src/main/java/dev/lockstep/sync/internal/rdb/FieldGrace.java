@@ -2,24 +2,30 @@ package dev.lockstep.sync.internal.rdb;
 
 import java.util.Set;
 
-/** Gives the fields of hashes {@link ProvisionalTimes}. */
+/**
+ * Postpones the expiry times of hash fields in a RESTORE payload, so that the fields do not expire while a load still replays commands that
+ * need them.
+ */
 public final class FieldGrace {
 
     private FieldGrace() {}
 
     /** Whether values of this type have fields that expire. */
-    public static boolean concerns(RdbType type) {
+    public static boolean appliesTo(RdbType type) {
         return type.losableParts().contains(Loss.FIELD_EXPIRY);
     }
 
-    /** The same payload with grace; the same array if none of its fields can expire. The target must read it as it is. */
-    public static byte[] of(byte[] payload, RdbFormat target, ProvisionalTimes times) {
+    /**
+     * Returns the payload with postponed times; the same array if none of its fields can expire. The target must be able to read it as it
+     * is.
+     */
+    public static byte[] apply(byte[] payload, RdbFormat target, ProvisionalTimes times) {
         RdbType type = RdbType.of(Byte.toUnsignedInt(payload[0]), RdbFormat.ofPayload(payload));
-        return type == null || !concerns(type)
+        return type == null || !appliesTo(type)
                 ? payload
-                : DumpPayload.reading(
+                : DumpPayload.readInMemory(
                         payload,
-                        () -> DumpPayload.conversion(payload, target, Set.of())
+                        () -> DumpPayload.convert(payload, target, Set.of())
                                 .withFieldGrace(times)
                                 .bytes());
     }

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import java.util.Arrays;
 import java.util.Locale;
 
-/** A part of a value that an older target cannot hold. A copy stops at it, unless the user has allowed the loss by its word. */
+/** A part of a value that an older target cannot hold. A copy stops at it, unless the user has allowed the loss with {@code --lose}. */
 public enum Loss {
     /** Fields of a hash no longer expire. */
     FIELD_EXPIRY("fields that expire", "The source removes them only for as long as sync runs; after that they stay"),
@@ -22,37 +22,38 @@ public enum Loss {
     /** Gets the entries that XNACK released: older servers know no pending entry without a consumer, and Valkey refuses one. */
     public static final String STAND_IN_CONSUMER = "lockstep-released";
 
-    private final String what;
+    private final String description;
     private final String effect;
 
-    Loss(String what, String effect) {
-        this.what = what;
+    Loss(String description, String effect) {
+        this.description = description;
         this.effect = effect;
     }
 
-    /** What a value has that can suffer this loss. */
-    public String what() {
-        return what;
+    /** Describes the part that is lost, for messages. */
+    public String description() {
+        return description;
     }
 
     /** Says that the loss happened. It names no key, so that it is shown once. */
     public String warning() {
-        return "The source has " + what + ", which the target cannot hold (--lose " + word() + "). " + effect;
+        return "The source has " + description + ", which the target cannot hold (--lose " + optionValue() + "). "
+                + effect;
     }
 
-    /** The word that {@code --lose} takes. */
-    public String word() {
+    /** The value that {@code --lose} takes. */
+    public String optionValue() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    /** @throws IllegalArgumentException if no loss has this word */
-    public static Loss named(String word) {
+    /** @throws IllegalArgumentException if no loss has this option value */
+    public static Loss named(String optionValue) {
         for (Loss loss : values()) {
-            if (loss.word().equalsIgnoreCase(word.strip().replace('_', '-'))) {
+            if (loss.optionValue().equalsIgnoreCase(optionValue.strip().replace('_', '-'))) {
                 return loss;
             }
         }
-        throw new IllegalArgumentException("'" + word + "' names no loss; expected one of "
-                + Arrays.stream(values()).map(Loss::word).toList());
+        throw new IllegalArgumentException("'" + optionValue + "' names no loss; expected one of "
+                + Arrays.stream(values()).map(Loss::optionValue).toList());
     }
 }

@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.rdb;
 
-/** The compression of strings in snapshots: runs of plain bytes, and references to what was decompressed before. */
+/** Decompresses LZF, which Redis uses for strings in snapshots: literal runs, and back-references to earlier output. */
 final class Lzf {
 
     /** The longest reference has 3 bytes, and stands for 264. */
-    static final long MOST_GAIN = 88;
+    static final long MAX_COMPRESSION_RATIO = 88;
 
     private Lzf() {}
 
@@ -37,13 +37,13 @@ final class Lzf {
             if (at == end) {
                 return false;
             }
-            int back = (control & 31) * 256 + (in[at++] & 0xff) + 1;
-            if (back > to || run > length - to) {
+            int distance = (control & 31) * 256 + (in[at++] & 0xff) + 1;
+            if (distance > to || run > length - to) {
                 return false;
             }
             // byte by byte: it may refer to what it is just writing
             for (int i = 0; i < run; i++, to++) {
-                out[to] = out[to - back];
+                out[to] = out[to - distance];
             }
         }
         return to == length;

@@ -11,9 +11,9 @@ public final class ModuleData {
     private static final String TYPE_LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
     /** The size of empty data: the field that says when to load it, and the end marker. */
-    private static final int BYTES_OF_NOTHING = 3;
+    private static final int EMPTY_DATA_BYTES = 3;
     /** The size of a single count of 0, which older releases of search write. For other modules a 0 may mean something. */
-    private static final int BYTES_OF_NONE = 5;
+    private static final int ZERO_COUNT_BYTES = 5;
 
     private ModuleData() {}
 
@@ -23,22 +23,22 @@ public final class ModuleData {
      * @return the name of its type; null if there is nothing in it
      */
     static @Nullable String skip(RdbWindow window) throws IOException, InterruptedException {
-        String type = typeName(window.number());
+        String type = typeName(window.readLength());
         long from = window.position();
         skipFields(window);
         boolean isOfSearch = type.equals(INDEXES) || type.equals(DICTIONARIES);
-        return window.position() - from > (isOfSearch ? BYTES_OF_NONE : BYTES_OF_NOTHING) ? type : null;
+        return window.position() - from > (isOfSearch ? ZERO_COUNT_BYTES : EMPTY_DATA_BYTES) ? type : null;
     }
 
-    /** Skips a module's data: a sequence of fields, each with its kind. */
+    /** Skips a module's data: a sequence of fields, each with its kind (0 end, 1 and 2 integers, 3 float, 4 double, 5 string). */
     static void skipFields(RdbWindow window) throws IOException, InterruptedException {
         while (true) {
-            long place = window.position();
-            long kind = window.number();
+            long position = window.position();
+            long kind = window.readLength();
             if (kind == 0) {
                 return;
             } else if (kind == 1 || kind == 2) {
-                window.number();
+                window.readLength();
             } else if (kind == 3) {
                 window.skip(4);
             } else if (kind == 4) {
@@ -46,7 +46,7 @@ public final class ModuleData {
             } else if (kind == 5) {
                 window.skipString();
             } else {
-                throw new RdbDamageException("at byte " + place + " a module's data cannot have a part of the kind "
+                throw new RdbDamageException("at byte " + position + " a module's data cannot have a part of the kind "
                         + Long.toUnsignedString(kind));
             }
         }
@@ -62,7 +62,7 @@ public final class ModuleData {
     }
 
     /** The warning that the data is not copied. */
-    public static String leftOut(String type) {
+    public static String notCopiedWarning(String type) {
         return switch (type) {
             case INDEXES ->
                 "The source has search indexes (module type ft_index0), which are not copied. Create the same ones at the"

@@ -2,17 +2,17 @@ package dev.lockstep.sync.internal.rdb;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 
-/** A snapshot has bytes that no server writes, or ends too early. {@link RdbSplitter} adds the key to the message. */
+/** Thrown if an RDB snapshot is corrupt or truncated. {@link RdbSplitter} adds the key to the message. */
 public final class RdbDamageException extends RuntimeException {
 
-    /** @param what what was seen, with its place */
-    RdbDamageException(String what) {
-        super(what);
+    /** @param message what was found, with its position */
+    RdbDamageException(String message) {
+        super(message);
     }
 
-    /** The failure for the user, with its place in the snapshot. */
-    OperatorNeededException in(String place) {
-        String reason = getMessage() + ", " + place;
+    /** The failure for the user, with its location in the snapshot. */
+    OperatorNeededException withLocation(String location) {
+        String reason = getMessage() + ", " + location;
         return new OperatorNeededException(
                 "The snapshot is cut short or damaged: " + reason + ". Start the copy again; if it ends"
                         + " at the same place, check the source's snapshot with redis-check-rdb.",

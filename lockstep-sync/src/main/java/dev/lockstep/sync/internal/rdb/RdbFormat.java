@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.rdb;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.topology.internal.ServerVersion;
 import org.jspecify.annotations.Nullable;
 
@@ -13,8 +13,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record RdbFormat(int version) {
 
-    /** From this number on it is Valkey's. */
-    private static final int VALKEY = 80;
+    private static final int FIRST_VALKEY_VERSION = 80;
     /** The latest version that both read. Valkey refuses later versions of Redis as foreign. */
     private static final int LAST_COMMON = 11;
 
@@ -22,8 +21,8 @@ public record RdbFormat(int version) {
     public static final RdbFormat REDIS_8_6 = new RdbFormat(13);
     public static final RdbFormat REDIS_8_8 = new RdbFormat(14);
     static final RdbFormat REDIS_8_12 = new RdbFormat(17);
-    /** How many bytes a snapshot begins with. */
-    static final int MAGIC = 9;
+    /** The length of a snapshot's header, such as {@code REDIS0011}. */
+    static final int MAGIC_BYTES = 9;
 
     /**
      * Reads the first bytes of a snapshot.
@@ -31,7 +30,7 @@ public record RdbFormat(int version) {
      * @throws OperatorNeededException if it is not a snapshot, or one of a form that is not known
      */
     public static RdbFormat ofMagic(byte[] data, int from) {
-        String magic = new String(data, from, MAGIC, ISO_8859_1);
+        String magic = new String(data, from, MAGIC_BYTES, ISO_8859_1);
         if (magic.startsWith("VCS")) {
             throw new OperatorNeededException(
                     "The snapshot begins with 'VCS': it is a packed file of Valkey 9.2 or later;"
@@ -39,15 +38,17 @@ public record RdbFormat(int version) {
                             + " snapshot without compressing the whole file.");
         }
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {
-            String seen = "The snapshot begins with '" + KeyText.brief(data, from, MAGIC)
+            String message = "The snapshot begins with '" + KeyText.abbreviate(data, from, MAGIC_BYTES)
                     + "'; expected REDIS or VALKEY and a version.";
             throw new OperatorNeededException(
-                    seen + " What arrived is not a snapshot: check the source's address.", seen, null);
+                    message + " What arrived is not a snapshot: check the source's address.", message, null);
         }
         int version = Integer.parseInt(magic.replaceAll("[A-Z]", ""));
         // A later version may hold only known types. If not, the copy stops at the unknown type, and names it.
-        boolean sound = magic.startsWith("R") ? version >= 1 && version < VALKEY : version >= VALKEY;
-        if (!sound) {
+        boolean isValid = magic.startsWith("R")
+                ? version >= 1 && version < FIRST_VALKEY_VERSION
+                : version >= FIRST_VALKEY_VERSION;
+        if (!isValid) {
             throw new OperatorNeededException("The snapshot is of the form " + magic
                     + "; expected REDIS0001 to REDIS0079, or VALKEY080 and later. Nothing of it was copied");
         }
@@ -56,41 +57,41 @@ public record RdbFormat(int version) {
 
     /** A server's version, from the footer of any of its payloads. {@code FUNCTION DUMP} returns one even without functions. */
     public static RdbFormat ofPayload(byte[] payload) {
-        int at = payload.length - RestorePayload.FOOTER;
-        if (at < 0) {
+        int footerOffset = payload.length - RestorePayload.FOOTER_BYTES;
+        if (footerOffset < 0) {
             throw new OperatorNeededException("A payload of " + payload.length + " bytes has no room for the "
-                    + RestorePayload.FOOTER + " that tell its version");
+                    + RestorePayload.FOOTER_BYTES + " that tell its version");
         }
-        return new RdbFormat((payload[at] & 0xff) | (payload[at + 1] & 0xff) << 8);
+        return new RdbFormat((payload[footerOffset] & 0xff) | (payload[footerOffset + 1] & 0xff) << 8);
     }
 
-    /** The form of a server that has no functions, by its version; null if it should have some. */
+    /** The format of Redis 5 and 6, which have no FUNCTION DUMP to show it; null for other versions. */
     public static @Nullable RdbFormat before7(ServerVersion server) {
         return server.atLeast(5, 0) && !server.atLeast(7, 0) ? new RdbFormat(9) : null;
     }
 
     boolean isValkey() {
-        return version >= VALKEY;
+        return version >= FIRST_VALKEY_VERSION;
     }
 
     /** Whether a server that writes this version knows the types that another version introduced. */
-    public boolean knows(RdbFormat since) {
+    public boolean supports(RdbFormat since) {
         return isValkey() == since.isValkey() ? since.version <= version : isValkey() && since.version <= LAST_COMMON;
     }
 
     /** Whether a snapshot of this version may hold what another introduced. Builds before Redis 8.12 had its types in 16. */
-    boolean mayHave(RdbFormat since) {
-        return knows(since) || (version == REDIS_8_12.version - 1 && since.equals(REDIS_8_12));
+    boolean mayContain(RdbFormat since) {
+        return supports(since) || (version == REDIS_8_12.version - 1 && since.equals(REDIS_8_12));
     }
 
     /** Its releases and its number, for messages. */
-    String described() {
-        return servers() + " (form " + version + ")";
+    String describe() {
+        return releases() + " (form " + version + ")";
     }
 
     /** The releases that write this version, for messages. */
-    String servers() {
-        return earliest()
+    String releases() {
+        return firstRelease()
                 + switch (version) {
                     case 9 -> " or 6";
                     case 11 -> " or Valkey 7.2 to 8.1";
@@ -100,8 +101,8 @@ public record RdbFormat(int version) {
                 };
     }
 
-    /** The first of {@link #servers}. */
-    String earliest() {
+    /** The first of {@link #releases}. */
+    String firstRelease() {
         return switch (version) {
             case 7 -> "Redis 3.2";
             case 8 -> "Redis 4";

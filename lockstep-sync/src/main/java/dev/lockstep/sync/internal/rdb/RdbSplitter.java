@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -32,7 +32,7 @@ public final class RdbSplitter {
         END
     }
 
-    public static final int USUAL_WINDOW = 1 << 20;
+    public static final int DEFAULT_WINDOW_BYTES = 1 << 20;
 
     /** Valkey's opcode for slots that are being imported. */
     private static final int SLOT_IMPORT = 243;
@@ -42,40 +42,40 @@ public final class RdbSplitter {
 
     private static final int FIRST_OPCODE = 240;
 
-    private static final int LONGEST_AUX_TEXT = 1024;
+    private static final int MAX_AUX_TEXT_BYTES = 1024;
     private static final int FIRST_WITH_CHECKSUM = 5;
 
     private final SnapshotBytes snapshot;
-    private final Templates templates;
+    private final HashTemplates templates;
     private final RdbWindow window;
-    private final CutValue value;
-    private final boolean checked;
-    private final int keyLimit;
-    private final SnapshotFacts facts = new SnapshotFacts();
+    private final RawValue value;
+    private final boolean verifiesChecksum;
+    private final int maxKeyBytes;
+    private final SnapshotMetadata facts = new SnapshotMetadata();
     private final RdbString key = new RdbString();
     private final RdbString auxText = new RdbString();
-    private boolean begun;
+    private boolean headerRead;
     private @Nullable Item item;
     private int db;
-    private long expireAt;
+    private long expireAtMillis;
     private boolean keySeen;
 
     public RdbSplitter(SnapshotBytes snapshot) {
-        this(snapshot, USUAL_WINDOW, true);
+        this(snapshot, DEFAULT_WINDOW_BYTES, true);
     }
 
     /**
-     * @param windowSize how many bytes are held; half of it is the longest key that is read, and a value that fits beside
+     * @param windowBytes how many bytes are held; half of it is the longest key that is read, and a value that fits beside
      *     what came before it can be copied without reading it again
-     * @param checked whether the checksum at the end is compared
+     * @param verifiesChecksum whether the checksum at the end is compared
      */
-    public RdbSplitter(SnapshotBytes snapshot, int windowSize, boolean checked) {
-        this.window = new RdbWindow(snapshot, windowSize, checked);
-        this.keyLimit = windowSize / 2;
-        this.checked = checked;
+    public RdbSplitter(SnapshotBytes snapshot, int windowBytes, boolean verifiesChecksum) {
+        this.window = new RdbWindow(snapshot, windowBytes, verifiesChecksum);
+        this.maxKeyBytes = windowBytes / 2;
+        this.verifiesChecksum = verifiesChecksum;
         this.snapshot = snapshot;
-        this.templates = new Templates(snapshot);
-        this.value = new CutValue(snapshot, window, templates, this::place);
+        this.templates = new HashTemplates(snapshot);
+        this.value = new RawValue(snapshot, window, templates, this::describePosition);
     }
 
     /**
@@ -89,121 +89,121 @@ public final class RdbSplitter {
             return Item.END;
         }
         try {
-            if (!begun) {
-                begin();
+            if (!headerRead) {
+                readHeader();
             }
             item = advance();
             return item;
         } catch (RdbDamageException e) {
-            throw e.in(place());
+            throw e.withLocation(describePosition());
         }
     }
 
     /** Describes the cursor's position by the nearest key. */
-    private String place() {
-        if (value.isOpen() && value.type() == RdbType.FUNCTION) {
+    private String describePosition() {
+        if (value.isBeingRead() && value.type() == RdbType.FUNCTION) {
             return "in a function library";
         }
-        String named = "'" + KeyText.brief(key.data(), key.from(), key.length()) + "' (database " + db + ")";
-        if (value.isOpen()) {
+        String named = "'" + KeyText.abbreviate(key.data(), key.from(), key.length()) + "' (database " + db + ")";
+        if (value.isBeingRead()) {
             return "in the value of the key " + named + ", " + value.type();
         }
         return keySeen ? "after the key " + named : "before the first key";
     }
 
-    private void begin() throws IOException, InterruptedException {
-        begun = true;
+    private void readHeader() throws IOException, InterruptedException {
+        headerRead = true;
         window.pin();
-        window.skip(RdbFormat.MAGIC);
-        facts.setFormat(RdbFormat.ofMagic(window.data(), window.pinned()));
+        window.skip(RdbFormat.MAGIC_BYTES);
+        facts.setFormat(RdbFormat.ofMagic(window.data(), window.pinnedIndex()));
     }
 
     private Item advance() throws IOException, InterruptedException {
-        expireAt = -1;
-        KeyMarks marks = KeyMarks.NONE;
+        expireAtMillis = -1;
+        KeyAttributes attributes = KeyAttributes.NONE;
         while (true) {
-            long at = window.position();
-            int code = window.octet();
+            long position = window.position();
+            int code = window.readUnsignedByte();
             switch (code) {
-                case 244 -> slotInfo();
+                case 244 -> skipSlotInfo();
                 case 245 -> {
-                    value.walk(RdbType.FUNCTION, KeyMarks.NONE);
+                    value.scan(RdbType.FUNCTION, KeyAttributes.NONE);
                     return Item.FUNCTION;
                 }
-                case 247 -> facts.leftOut(ModuleData.skip(window));
-                case 248 -> window.count(); // the key's LRU idle time
-                case 249 -> window.octet(); // the key's LFU counter
-                case 250 -> auxField();
+                case 247 -> facts.addSkippedModuleType(ModuleData.skip(window));
+                case 248 -> window.readCount(); // the key's LRU idle time
+                case 249 -> window.readUnsignedByte(); // the key's LFU counter
+                case 250 -> readAuxField();
                 case 251 -> skipKeyCounts();
-                case 252 -> expireAt = window.int64();
-                case 253 -> expireAt = window.int32() * 1000L;
+                case 252 -> expireAtMillis = window.readLongLE();
+                case 253 -> expireAtMillis = window.readIntLE() * 1000L;
                 case 254 -> selectDb();
                 case 255 -> {
-                    end();
+                    readChecksum();
                     return Item.END;
                 }
                 default -> {
-                    RdbType known = RdbType.of(code, facts.format());
-                    if (known != null) {
+                    RdbType type = RdbType.of(code, facts.format());
+                    if (type != null) {
                         readKey();
-                        value.walk(known, marks);
+                        value.scan(type, attributes);
                         return Item.KEY;
-                    } else if (KeyMarks.begins(code, facts.format())) {
-                        marks = marks.and(code, window, snapshot);
+                    } else if (KeyAttributes.isAttributeOpcode(code, facts.format())) {
+                        attributes = attributes.readNext(code, window, snapshot);
                     } else {
-                        opcodeOfOneProduct(code, at);
+                        readVendorOpcode(code, position);
                     }
                 }
             }
         }
     }
 
-    private void opcodeOfOneProduct(int code, long at) throws IOException, InterruptedException {
+    private void readVendorOpcode(int code, long position) throws IOException, InterruptedException {
         if (code == SLOT_IMPORT && facts.format().isValkey()) {
             throw new SlotsMovedException("the source made its snapshot while whole slots were on their way to it");
-        } else if (code != TEMPLATE || !facts.format().mayHave(RdbType.HASH_TEMPLATE_ARRAY_REF.since())) {
-            throw unknown(code, at);
+        } else if (code != TEMPLATE || !facts.format().mayContain(RdbType.HASH_TEMPLATE_ARRAY_REF.since())) {
+            throw unknownOpcode(code, position);
         }
         templates.skip(window);
     }
 
-    private OperatorNeededException unknown(int code, long at) throws IOException, InterruptedException {
-        String why = RdbUnknown.of(code, facts.format());
-        String place = place();
+    private OperatorNeededException unknownOpcode(int code, long position) throws IOException, InterruptedException {
+        String explanation = UnknownOpcodes.explain(code, facts.format());
+        String location = describePosition();
         if (code < FIRST_OPCODE) {
             try {
                 readKey();
-                place = "before the key '" + KeyText.brief(key.data(), key.from(), key.length()) + "' (database " + db
-                        + ")";
+                location = "before the key '" + KeyText.abbreviate(key.data(), key.from(), key.length())
+                        + "' (database " + db + ")";
             } catch (RdbDamageException e) {
-                place += " and before one that cannot be read";
+                location += " and before one that cannot be read";
             }
         }
-        String seen = "byte " + at + ", " + place + ": there stands " + why;
-        return new OperatorNeededException("The snapshot cannot be copied beyond " + seen, "at " + seen, null);
+        String detail = "byte " + position + ", " + location + ": there stands " + explanation;
+        return new OperatorNeededException("The snapshot cannot be copied beyond " + detail, "at " + detail, null);
     }
 
     private void readKey() throws IOException, InterruptedException {
-        long at = window.position();
+        long position = window.position();
         window.pin();
-        window.skipString(keyLimit);
-        if (!key.readCopy(window.data(), window.pinned(), window.index(), keyLimit)) {
-            throw new RdbDamageException(
-                    "at byte " + at + " a key begins that has more than the " + keyLimit + " bytes that are taken");
+        window.skipString(maxKeyBytes);
+        if (!key.readCopy(window.data(), window.pinnedIndex(), window.index(), maxKeyBytes)) {
+            throw new RdbDamageException("at byte " + position + " a key begins that has more than the " + maxKeyBytes
+                    + " bytes that are taken");
         }
         keySeen = true;
     }
 
     private void selectDb() throws IOException, InterruptedException {
-        long number = window.count();
+        long number = window.readCount();
         if (number > Integer.MAX_VALUE) {
             throw new RdbDamageException("before byte " + window.position() + " the database " + number + " is chosen");
         }
         db = (int) number;
     }
 
-    private void slotInfo() throws IOException, InterruptedException {
-        long slot = window.count();
+    private void skipSlotInfo() throws IOException, InterruptedException {
+        long slot = window.readCount();
         skipKeyCounts();
         if (slot >= KeySlot.COUNT) {
             throw new RdbDamageException("before byte " + window.position() + " the slot " + slot + " begins");
@@ -212,48 +212,48 @@ public final class RdbSplitter {
 
     /** How many keys a database or a slot has, and how many of them expire. */
     private void skipKeyCounts() throws IOException, InterruptedException {
-        window.count();
-        window.count();
+        window.readCount();
+        window.readCount();
     }
 
-    private void auxField() throws IOException, InterruptedException {
+    private void readAuxField() throws IOException, InterruptedException {
         String name = readAuxText();
         String value = readAuxText();
         if (name != null && value != null) {
-            facts.auxField(name, value);
+            facts.addAuxField(name, value);
         }
     }
 
     private @Nullable String readAuxText() throws IOException, InterruptedException {
         window.pin();
         window.skipString();
-        int from = window.pinned();
-        boolean small = from >= 0 && auxText.read(window.data(), from, window.index(), LONGEST_AUX_TEXT);
+        int from = window.pinnedIndex();
+        boolean small = from >= 0 && auxText.read(window.data(), from, window.index(), MAX_AUX_TEXT_BYTES);
         return small ? auxText.text() : null;
     }
 
-    private void end() throws IOException, InterruptedException {
+    private void readChecksum() throws IOException, InterruptedException {
         if (facts.format().version() < FIRST_WITH_CHECKSUM) {
             return;
         }
-        long sum = checked ? window.sum() : 0;
-        long at = window.position();
-        long written = window.int64();
-        if (checked && written != 0 && written != sum) {
+        long computed = verifiesChecksum ? window.checksum() : 0;
+        long position = window.position();
+        long stored = window.readLongLE();
+        if (verifiesChecksum && stored != 0 && stored != computed) {
             RdbDamageException damage =
                     new RdbDamageException("the checksum at its end does not match, so any value may be wrong");
             throw new OperatorNeededException(
-                    "The snapshot's checksum at byte " + at + " is " + Long.toHexString(written)
-                            + ", but the bytes before it give " + Long.toHexString(sum)
+                    "The snapshot's checksum at byte " + position + " is " + Long.toHexString(stored)
+                            + ", but the bytes before it give " + Long.toHexString(computed)
                             + ": they were damaged on their way or on"
                             + " disk. What was copied of them cannot be trusted; start the copy again.",
-                    damage.getMessage() + ", " + place(),
+                    damage.getMessage() + ", " + describePosition(),
                     damage);
         }
     }
 
     /** The metadata before a snapshot's first key, even if that key cannot be read. */
-    public static SnapshotFacts factsOf(SnapshotBytes snapshot) throws IOException, InterruptedException {
+    public static SnapshotMetadata factsOf(SnapshotBytes snapshot) throws IOException, InterruptedException {
         RdbSplitter splitter = new RdbSplitter(snapshot);
         try {
             splitter.next();
@@ -264,7 +264,7 @@ public final class RdbSplitter {
     }
 
     /** The snapshot's metadata, as far as it has been read. */
-    public SnapshotFacts facts() {
+    public SnapshotMetadata facts() {
         return facts;
     }
 
@@ -283,11 +283,11 @@ public final class RdbSplitter {
     }
 
     /** When the key expires, in milliseconds since 1970; -1 if it does not. */
-    public long expireAt() {
-        return expireAt;
+    public long expireAtMillis() {
+        return expireAtMillis;
     }
 
-    public CutValue value() {
+    public RawValue value() {
         return value;
     }
 }

@@ -12,7 +12,7 @@ public final class RdbString {
 
     private static final int COMPRESSED = 0xc3;
     /** The most characters of a 32-bit number, with its sign. */
-    private static final int DIGITS = 11;
+    private static final int MAX_INT_DIGITS = 11;
 
     private byte[] scratch = new byte[128];
     private byte[] data = scratch;
@@ -51,83 +51,84 @@ public final class RdbString {
     /**
      * Reads a string that is complete in a buffer. Raw bytes are not copied.
      *
-     * @return false if it has more than {@code atMost} bytes; then it shows nothing
+     * @return false if it has more than {@code maxBytes} bytes; it is then empty
      * @throws RdbDamageException if it does not decompress to its announced length
      */
-    boolean read(byte[] buffer, int at, int end, int atMost) {
-        int first = buffer[at] & 0xff;
+    boolean read(byte[] buffer, int offset, int end, int maxBytes) {
+        int first = buffer[offset] & 0xff;
         if (first == COMPRESSED) {
-            return decompress(buffer, at + 1, end, atMost);
+            return decompress(buffer, offset + 1, end, maxBytes);
         }
         if (first > COMPRESSED) {
             throw new IllegalArgumentException("No string begins with the byte " + first);
         }
+        // The top two bits 11 mark a string that is stored as an integer.
         if (first >>> 6 == 3) {
-            digits(buffer, at + 1, end);
+            decodeInteger(buffer, offset + 1, end);
         } else {
             data = buffer;
-            from = at + headLength(first);
+            from = offset + lengthFieldBytes(first);
             length = end - from;
         }
-        return kept(atMost);
+        return checkLength(maxBytes);
     }
 
     /** The same, but raw bytes are copied, so that the buffer may move on. */
-    boolean readCopy(byte[] buffer, int at, int end, int atMost) {
-        if (!read(buffer, at, end, atMost)) {
+    boolean readCopy(byte[] buffer, int offset, int end, int maxBytes) {
+        if (!read(buffer, offset, end, maxBytes)) {
             return false;
         }
         if (data != scratch) {
-            byte[] there = data;
+            byte[] original = data;
             int start = from;
             reserve(length);
-            System.arraycopy(there, start, scratch, 0, length);
+            System.arraycopy(original, start, scratch, 0, length);
         }
         return true;
     }
 
-    private boolean kept(int atMost) {
-        if (length > atMost) {
+    private boolean checkLength(int maxBytes) {
+        if (length > maxBytes) {
             length = 0;
             return false;
         }
         return true;
     }
 
-    private void digits(byte[] buffer, int at, int end) {
+    private void decodeInteger(byte[] buffer, int offset, int end) {
         long number = buffer[end - 1];
-        for (int i = end - 2; i >= at; i--) {
+        for (int i = end - 2; i >= offset; i--) {
             number = number * 256 + Byte.toUnsignedInt(buffer[i]);
         }
-        reserve(DIGITS);
-        int to = DIGITS;
-        for (long rest = Math.abs(number); rest > 0 || to == DIGITS; rest /= 10) {
+        reserve(MAX_INT_DIGITS);
+        int to = MAX_INT_DIGITS;
+        for (long rest = Math.abs(number); rest > 0 || to == MAX_INT_DIGITS; rest /= 10) {
             scratch[--to] = (byte) ('0' + rest % 10);
         }
         if (number < 0) {
             scratch[--to] = '-';
         }
         from = to;
-        length = DIGITS - to;
+        length = MAX_INT_DIGITS - to;
     }
 
-    private boolean decompress(byte[] buffer, int at, int end, int atMost) {
-        int lengthAt = at + headLength(buffer[at] & 0xff);
-        long plain = number(buffer, lengthAt);
-        if (plain < 0 || plain > atMost) {
+    private boolean decompress(byte[] buffer, int offset, int end, int maxBytes) {
+        int lengthAt = offset + lengthFieldBytes(buffer[offset] & 0xff);
+        long plainLength = decodeLength(buffer, lengthAt);
+        if (plainLength < 0 || plainLength > maxBytes) {
             length = 0;
             return false;
         }
-        int start = lengthAt + headLength(buffer[lengthAt] & 0xff);
-        if (plain <= Lzf.MOST_GAIN * (end - start)) {
-            reserve((int) plain);
-            length = (int) plain;
+        int start = lengthAt + lengthFieldBytes(buffer[lengthAt] & 0xff);
+        if (plainLength <= Lzf.MAX_COMPRESSION_RATIO * (end - start)) {
+            reserve((int) plainLength);
+            length = (int) plainLength;
             if (Lzf.decompress(buffer, start, end, scratch, length)) {
                 return true;
             }
         }
         length = 0;
-        throw new RdbDamageException("a compressed string does not give the " + plain + " bytes that it says");
+        throw new RdbDamageException("a compressed string does not give the " + plainLength + " bytes that it says");
     }
 
     private void reserve(int bytes) {
@@ -139,15 +140,15 @@ public final class RdbString {
     }
 
     /** The plain length of the string whose first bytes these are; 0 for one that was written as a number. */
-    static long announcedLength(byte[] head) {
-        int first = head[0] & 0xff;
+    static long announcedLength(byte[] header) {
+        int first = header[0] & 0xff;
         if (first == COMPRESSED) {
-            return number(head, 1 + headLength(head[1] & 0xff));
+            return decodeLength(header, 1 + lengthFieldBytes(header[1] & 0xff));
         }
-        return first >>> 6 == 3 ? 0 : number(head, 0);
+        return first >>> 6 == 3 ? 0 : decodeLength(header, 0);
     }
 
-    private static int headLength(int first) {
+    private static int lengthFieldBytes(int first) {
         return switch (first >>> 6) {
             case 0 -> 1;
             case 1 -> 2;
@@ -155,13 +156,13 @@ public final class RdbString {
         };
     }
 
-    private static long number(byte[] buffer, int at) {
-        int first = buffer[at] & 0xff;
-        return switch (headLength(first)) {
+    private static long decodeLength(byte[] buffer, int offset) {
+        int first = buffer[offset] & 0xff;
+        return switch (lengthFieldBytes(first)) {
             case 1 -> first;
-            case 2 -> (first & 0x3f) * 256L + Byte.toUnsignedInt(buffer[at + 1]);
-            case 5 -> ByteBuffer.wrap(buffer).getInt(at + 1) & 0xffff_ffffL;
-            default -> ByteBuffer.wrap(buffer).getLong(at + 1);
+            case 2 -> (first & 0x3f) * 256L + Byte.toUnsignedInt(buffer[offset + 1]);
+            case 5 -> ByteBuffer.wrap(buffer).getInt(offset + 1) & 0xffff_ffffL;
+            default -> ByteBuffer.wrap(buffer).getLong(offset + 1);
         };
     }
 }

@@ -66,7 +66,7 @@ public enum RdbType {
             if (!type.since().isValkey()) {
                 OF_REDIS[type.code] = type;
             }
-            if (anyValkey.knows(type.since())) {
+            if (anyValkey.supports(type.since())) {
                 OF_VALKEY[type.code] = type;
             }
         }
@@ -76,27 +76,27 @@ public enum RdbType {
     final int code;
 
     final Family family;
-    final String what;
+    final String description;
 
-    private final int since;
+    private final int sinceVersion;
 
-    /** @param since the first RDB version that has it */
-    RdbType(int code, int since, Family family, String what) {
+    /** @param sinceVersion the first RDB version that has it */
+    RdbType(int code, int sinceVersion, Family family, String description) {
         this.code = code;
-        this.since = since;
+        this.sinceVersion = sinceVersion;
         this.family = family;
-        this.what = what;
+        this.description = description;
     }
 
     /**
-     * What a type byte means in snapshots of a form: Redis and Valkey gave some the same number. Null for what is unknown,
-     * and for what only release candidates wrote.
+     * What a type byte means in an RDB format: Redis and Valkey use some numbers differently. Null for what is unknown, and for what only
+     * release candidates wrote.
      */
     static @Nullable RdbType of(int code, RdbFormat format) {
         RdbType type = (format.isValkey() ? OF_VALKEY : OF_REDIS)[code];
         // In an older RDB version a new byte may mean something else: some builds of Redis 8.10 use 33 for rate limits.
-        boolean isLate = type != null && (format.isValkey() || code >= ARRAY.code) && type != FUNCTION;
-        return type == null || (isLate && !format.mayHave(type.since())) ? null : type;
+        boolean isRecent = type != null && (format.isValkey() || code >= ARRAY.code) && type != FUNCTION;
+        return type == null || (isRecent && !format.mayContain(type.since())) ? null : type;
     }
 
     /** The type behind a reply to TYPE, for the types that older servers lack altogether; null for any other reply. */
@@ -110,14 +110,14 @@ public enum RdbType {
 
     /** The first RDB version that has it. */
     public RdbFormat since() {
-        return new RdbFormat(since);
+        return new RdbFormat(sinceVersion);
     }
 
     /**
-     * The forms in which RESTORE can take a value of this type: itself, and then those that sync can write in its place, the most
-     * faithful first. Sync writes only forms with a count and plain elements, and streams; never a listpack or another packed form.
+     * The encodings in which RESTORE can take a value of this type: itself, and then those that sync can convert it to, the most faithful
+     * first. Sync writes only encodings with a count and plain elements, and streams; never a listpack or another packed one.
      */
-    List<RdbType> forms() {
+    List<RdbType> restorableAs() {
         return switch (this) {
             case HASH_LISTPACK, HASH_TEMPLATE_LISTPACK, HASH_TEMPLATE_ARRAY -> List.of(this, HASH);
             case HASH_TEMPLATE_LISTPACK_REF, HASH_TEMPLATE_ARRAY_REF ->
@@ -132,18 +132,18 @@ public enum RdbType {
             case BITMAP -> List.of(this, STRING);
             case STREAM_5, STREAM_4, STREAM_3, STREAM_2 ->
                 List.of(STREAM_5, STREAM_4, STREAM_3, STREAM_2, STREAM).stream()
-                        .filter(this::has)
+                        .filter(this::isAtLeast)
                         .toList();
             case STRING, LIST, SET, ZSET, HASH, ZSET_2, STREAM, MODULE_2, ARRAY, PATH_HASH, FUNCTION -> List.of(this);
             case HASH_ZIPMAP, LIST_ZIPLIST, SET_INTSET, ZSET_ZIPLIST, HASH_ZIPLIST, LIST_QUICKLIST -> List.of(this);
         };
     }
 
-    /** What a value of this type loses in one of its {@link #forms}, if it has it. */
-    Set<Loss> mayLoseAs(RdbType as) {
+    /** The parts that a value of this type may lose when it is converted to another encoding. */
+    Set<Loss> possibleLossesAs(RdbType targetType) {
         Set<Loss> losses = EnumSet.noneOf(Loss.class);
         losses.addAll(losableParts());
-        losses.removeAll(as.losableParts());
+        losses.removeAll(targetType.losableParts());
         return losses;
     }
 
@@ -166,13 +166,13 @@ public enum RdbType {
         return family == Family.STREAM;
     }
 
-    /** Whether this form of a stream has what that one added. */
-    boolean has(RdbType form) {
-        return since >= form.since;
+    /** Whether this stream encoding has the fields that the other one added. */
+    boolean isAtLeast(RdbType other) {
+        return sinceVersion >= other.sinceVersion;
     }
 
     @Override
     public String toString() {
-        return what + " (type " + code + ")";
+        return description + " (type " + code + ")";
     }
 }

@@ -10,56 +10,57 @@ import java.util.Arrays;
  */
 final class RdbWindow {
 
-    /* Two rules keep a damaged snapshot from doing harm. No byte is interpreted before it is in the buffer: everything is read
-     * through need(), and a snapshot that ends too early is reported with its position. And nothing is ever allocated by a length
-     * that was read: what a length promises is either skipped through this buffer, or bounded by the caller.
+    /* Two rules keep a corrupt snapshot from doing harm. No byte is interpreted before it is in the buffer: everything is read through
+     * ensureAvailable(), and a snapshot that ends too early is reported with its position. And nothing is ever allocated by a length that
+     * was read: the bytes are either skipped through this buffer, or bounded by the caller.
      *
-     * A pin keeps the bytes from its position on while the cursor advances, so that a small value can be copied from here once its
-     * end is known. The buffer grows for it, up to its bound. A value that outgrows that loses its pin, and is read from the snapshot a second time. */
-    private static final int SMALLEST = 64;
+     * A pin keeps the bytes from its position on while the cursor advances, so that a small value can be copied from here once its end is
+     * known. The buffer grows for it, up to its bound. A value that outgrows that loses its pin, and is read from the snapshot a second
+     * time. */
+    private static final int MIN_BYTES = 64;
 
-    private static final int FOR_A_VALUE = 64 << 10;
+    private static final int MAX_VALUE_WINDOW_BYTES = 64 << 10;
 
     /** For a read into the heap, the JDK keeps as many bytes outside it for as long as the thread lives. */
     private static final int READ_BYTES = 64 << 10;
 
     private final SnapshotBytes snapshot;
-    private final int most;
+    private final int maxBytes;
     private byte[] buffer;
     private ByteBuffer view;
-    private final boolean summing;
+    private final boolean computesChecksum;
     /** Where in the snapshot the buffer begins. */
     private long base;
     /** The cursor, and the end of what is filled, in the buffer. */
-    private int at;
+    private int cursor;
 
     private int limit;
     private int pin = -1;
-    /** The checksum of the snapshot up to {@code summed}. */
-    private long sum;
+    /** The checksum of the snapshot up to {@code checksumIndex}. */
+    private long checksum;
 
-    private int summed;
+    private int checksumIndex;
 
-    /** @param summing whether the checksum of all bytes is wanted */
-    RdbWindow(SnapshotBytes snapshot, int size, boolean summing) {
-        if (size < SMALLEST) {
-            throw new IllegalArgumentException("A window has " + SMALLEST + " bytes at least; got " + size);
+    /** @param computesChecksum whether the checksum of all bytes is wanted */
+    RdbWindow(SnapshotBytes snapshot, int size, boolean computesChecksum) {
+        if (size < MIN_BYTES) {
+            throw new IllegalArgumentException("A window has " + MIN_BYTES + " bytes at least; got " + size);
         }
         this.snapshot = snapshot;
-        this.most = size;
+        this.maxBytes = size;
         this.buffer = new byte[Math.min(size, 2 * READ_BYTES)];
         this.view = ByteBuffer.wrap(buffer);
-        this.summing = summing;
+        this.computesChecksum = computesChecksum;
     }
 
     /** A window for one value of so many bytes. */
     static RdbWindow over(SnapshotBytes value, long length) {
-        return new RdbWindow(value, (int) Math.min(FOR_A_VALUE, SMALLEST + length), false);
+        return new RdbWindow(value, (int) Math.min(MAX_VALUE_WINDOW_BYTES, MIN_BYTES + length), false);
     }
 
     /** The cursor's position in the snapshot. */
     long position() {
-        return base + at;
+        return base + cursor;
     }
 
     /** The buffer, which must not be changed. */
@@ -68,101 +69,101 @@ final class RdbWindow {
     }
 
     int index() {
-        return at;
+        return cursor;
     }
 
     /** Holds the bytes from the cursor on for as long as they fit. */
     void pin() {
-        pin = at;
+        pin = cursor;
     }
 
     /** Where the pinned bytes begin in the buffer; -1 if they became too many. */
-    int pinned() {
+    int pinnedIndex() {
         return pin;
     }
 
     /** The checksum of everything before the cursor. */
-    long sum() {
-        sum = Crc64.update(sum, buffer, summed, at - summed);
-        summed = at;
-        return sum;
+    long checksum() {
+        checksum = Crc64.update(checksum, buffer, checksumIndex, cursor - checksumIndex);
+        checksumIndex = cursor;
+        return checksum;
     }
 
-    int octet() throws IOException, InterruptedException {
-        if (at == limit) {
+    int readUnsignedByte() throws IOException, InterruptedException {
+        if (cursor == limit) {
             fill(1);
         }
-        return buffer[at++] & 0xff;
+        return buffer[cursor++] & 0xff;
     }
 
     /** Eight bytes, the lowest first. */
-    long int64() throws IOException, InterruptedException {
-        need(8);
-        at += 8;
-        return Long.reverseBytes(view.getLong(at - 8));
+    long readLongLE() throws IOException, InterruptedException {
+        ensureAvailable(8);
+        cursor += 8;
+        return Long.reverseBytes(view.getLong(cursor - 8));
     }
 
     /** Four bytes with a sign, the lowest first. */
-    int int32() throws IOException, InterruptedException {
-        need(4);
-        at += 4;
-        return Integer.reverseBytes(view.getInt(at - 4));
+    int readIntLE() throws IOException, InterruptedException {
+        ensureAvailable(4);
+        cursor += 4;
+        return Integer.reverseBytes(view.getInt(cursor - 4));
     }
 
-    /** A number of up to 64 bits in the form of a length. */
-    long number() throws IOException, InterruptedException {
-        return number(octet());
+    /** Reads a number of up to 64 bits in the RDB length encoding. */
+    long readLength() throws IOException, InterruptedException {
+        return readLength(readUnsignedByte());
     }
 
-    private long number(int first) throws IOException, InterruptedException {
+    private long readLength(int first) throws IOException, InterruptedException {
         if (first < 0x40) {
             return first;
         } else if (first < 0x80) {
-            return (first - 0x40) * 256L + octet();
+            return (first - 0x40) * 256L + readUnsignedByte();
         } else if (first == 0x80) {
-            need(4);
-            at += 4;
-            return view.getInt(at - 4) & 0xffff_ffffL;
+            ensureAvailable(4);
+            cursor += 4;
+            return view.getInt(cursor - 4) & 0xffff_ffffL;
         } else if (first == 0x81) {
-            need(8);
-            at += 8;
-            return view.getLong(at - 8);
+            ensureAvailable(8);
+            cursor += 8;
+            return view.getLong(cursor - 8);
         }
-        at--;
-        throw refuse("a length cannot begin with the byte " + first);
+        cursor--;
+        throw corruption("a length cannot begin with the byte " + first);
     }
 
-    /** A number that counts something. */
-    long count() throws IOException, InterruptedException {
-        return counting(number());
+    /** Reads a length-encoded number that must not be negative. */
+    long readCount() throws IOException, InterruptedException {
+        return requireNonNegative(readLength());
     }
 
-    private long counting(long number) {
+    private long requireNonNegative(long number) {
         if (number < 0) {
-            throw refuse("a length or count is " + Long.toUnsignedString(number) + ", more than there can be");
+            throw corruption("a length or count is " + Long.toUnsignedString(number) + ", more than there can be");
         }
         return number;
     }
 
     void skip(long bytes) throws IOException, InterruptedException {
         long left = bytes;
-        while (left > limit - at) {
-            left -= limit - at;
-            at = limit;
+        while (left > limit - cursor) {
+            left -= limit - cursor;
+            cursor = limit;
             fill(1);
         }
-        at += (int) left;
+        cursor += (int) left;
     }
 
     void skipString() throws IOException, InterruptedException {
         skipString(Long.MAX_VALUE);
     }
 
-    /** Skips a string in any of its forms, which takes at most so many bytes here. */
-    void skipString(long atMost) throws IOException, InterruptedException {
-        int first = octet();
+    /** Skips a string in any encoding (raw, an integer of 1, 2 or 4 bytes, or LZF), which may take at most {@code maxLength} bytes here. */
+    void skipString(long maxLength) throws IOException, InterruptedException {
+        int first = readUnsignedByte();
         if (first >>> 6 != 3) {
-            skip(bounded(counting(number(first)), atMost));
+            skip(bounded(requireNonNegative(readLength(first)), maxLength));
             return;
         }
         switch (first & 0x3f) {
@@ -170,33 +171,33 @@ final class RdbWindow {
             case 1 -> skip(2);
             case 2 -> skip(4);
             case 3 -> {
-                long compressed = count();
-                count();
-                skip(bounded(compressed, atMost));
+                long compressed = readCount();
+                readCount();
+                skip(bounded(compressed, maxLength));
             }
             default -> {
-                at--;
-                throw refuse("a string cannot begin with the byte " + first);
+                cursor--;
+                throw corruption("a string cannot begin with the byte " + first);
             }
         }
     }
 
-    private long bounded(long length, long atMost) {
-        if (length > atMost) {
-            throw refuse("a string of " + length + " bytes begins where up to " + atMost + " are taken");
+    private long bounded(long length, long maxLength) {
+        if (length > maxLength) {
+            throw corruption("a string of " + length + " bytes begins where up to " + maxLength + " are taken");
         }
         return length;
     }
 
-    private void need(int bytes) throws IOException, InterruptedException {
-        if (limit - at < bytes) {
+    private void ensureAvailable(int bytes) throws IOException, InterruptedException {
+        if (limit - cursor < bytes) {
             fill(bytes);
         }
     }
 
     private void fill(int bytes) throws IOException, InterruptedException {
         makeRoom(bytes);
-        while (limit - at < bytes) {
+        while (limit - cursor < bytes) {
             view.limit(Math.min(buffer.length, limit + READ_BYTES)).position(limit);
             int read = snapshot.read(base + limit, view);
             view.clear();
@@ -215,29 +216,29 @@ final class RdbWindow {
         if (buffer.length - limit >= buffer.length / 2) {
             return;
         }
-        if (pin >= 0 && at - pin + bytes > buffer.length / 2 && buffer.length < most) {
-            buffer = Arrays.copyOf(buffer, (int) Math.min(most, 2L * buffer.length));
+        if (pin >= 0 && cursor - pin + bytes > buffer.length / 2 && buffer.length < maxBytes) {
+            buffer = Arrays.copyOf(buffer, (int) Math.min(maxBytes, 2L * buffer.length));
             view = ByteBuffer.wrap(buffer);
         }
-        if (pin >= 0 && at - pin + bytes > buffer.length) {
+        if (pin >= 0 && cursor - pin + bytes > buffer.length) {
             pin = -1;
         }
-        int from = pin >= 0 ? pin : at;
+        int from = pin >= 0 ? pin : cursor;
         if (from == 0) {
             return;
         }
-        if (summing) {
-            sum();
+        if (computesChecksum) {
+            checksum();
         }
         System.arraycopy(buffer, from, buffer, 0, limit - from);
         base += from;
-        at -= from;
+        cursor -= from;
         limit -= from;
         pin = pin >= 0 ? 0 : -1;
-        summed = at;
+        checksumIndex = cursor;
     }
 
-    private RdbDamageException refuse(String what) {
-        return new RdbDamageException("at byte " + position() + " " + what);
+    private RdbDamageException corruption(String problem) {
+        return new RdbDamageException("at byte " + position() + " " + problem);
     }
 }

@@ -13,56 +13,56 @@ import java.nio.ByteBuffer;
 public final class RestorePayload {
 
     /** Version and checksum. */
-    public static final int FOOTER = 2 + Long.BYTES;
+    public static final int FOOTER_BYTES = 2 + Long.BYTES;
 
     private final SnapshotBytes snapshot;
-    private final RestoreStamp stamp;
+    private final RestoreEncoding encoding;
     private final long from;
     private final long to;
-    private long at;
+    private long position;
     private long crc;
-    private boolean begun;
+    private boolean typeWritten;
     private boolean done;
 
     /**
      * @param from where the value begins in the snapshot
      * @param to where it ends
      */
-    RestorePayload(SnapshotBytes snapshot, RestoreStamp stamp, long from, long to) {
+    RestorePayload(SnapshotBytes snapshot, RestoreEncoding encoding, long from, long to) {
         this.snapshot = snapshot;
-        this.stamp = stamp;
+        this.encoding = encoding;
         this.from = from;
         this.to = to;
-        this.at = from;
+        this.position = from;
     }
 
     /** How long the payload of a value of so many bytes is. */
     static long length(long valueLength) {
-        return 1 + valueLength + FOOTER;
+        return 1 + valueLength + FOOTER_BYTES;
     }
 
     /** Appends a whole payload whose value is in memory. */
-    static void write(ByteBuf out, RestoreStamp stamp, byte[] data, int from, int length) {
-        int code = stamp.as().code;
+    static void write(ByteBuf out, RestoreEncoding encoding, byte[] data, int from, int length) {
+        int code = encoding.targetType().code;
         out.writeByte(code);
         out.writeBytes(data, from, length);
-        footer(out, Crc64.update(Crc64.update(0, code), data, from, length), stamp.version());
+        writeFooter(out, Crc64.update(Crc64.update(0, code), data, from, length), encoding.version());
     }
 
     /** The same into an array, from an index on. */
-    static void write(byte[] out, int start, RestoreStamp stamp, byte[] data, int from, int length) {
-        out[start] = (byte) stamp.as().code;
+    static void write(byte[] out, int start, RestoreEncoding encoding, byte[] data, int from, int length) {
+        out[start] = (byte) encoding.targetType().code;
         System.arraycopy(data, from, out, start + 1, length);
-        int at = start + 1 + length;
-        out[at++] = (byte) stamp.version();
-        out[at++] = (byte) (stamp.version() >>> 8);
-        long crc = Crc64.update(0, out, start, at - start);
+        int position = start + 1 + length;
+        out[position++] = (byte) encoding.version();
+        out[position++] = (byte) (encoding.version() >>> 8);
+        long crc = Crc64.update(0, out, start, position - start);
         for (int i = 0; i < Long.BYTES; i++) {
-            out[at + i] = (byte) (crc >>> (8 * i));
+            out[position + i] = (byte) (crc >>> (8 * i));
         }
     }
 
-    private static void footer(ByteBuf out, long crc, int version) {
+    private static void writeFooter(ByteBuf out, long crc, int version) {
         out.writeShortLE(version);
         out.writeLongLE(Crc64.update(Crc64.update(crc, version & 0xff), version >>> 8));
     }
@@ -75,44 +75,44 @@ public final class RestorePayload {
      * Appends the next bytes of the payload; waits until at least one of them has arrived.
      *
      * @param out one piece of memory, direct or not
-     * @param atMost how many bytes of the value are wanted at most; the frame around it comes on top
+     * @param maxBytes how many bytes of the value are wanted at most; the frame around it comes on top
      * @return whether more is to come
      */
-    public boolean writeChunk(ByteBuf out, int atMost) throws IOException, InterruptedException {
-        if (atMost < 1 || out.nioBufferCount() != 1) {
+    public boolean writeChunk(ByteBuf out, int maxBytes) throws IOException, InterruptedException {
+        if (maxBytes < 1 || out.nioBufferCount() != 1) {
             throw new IllegalArgumentException(
-                    "Expected room for 1 byte or more in one piece, got " + atMost + " in " + out.nioBufferCount());
+                    "Expected room for 1 byte or more in one piece, got " + maxBytes + " in " + out.nioBufferCount());
         }
         if (done) {
             return false;
         }
-        if (!begun) {
-            out.writeByte(stamp.as().code);
-            crc = Crc64.update(0, stamp.as().code);
-            begun = true;
+        if (!typeWritten) {
+            out.writeByte(encoding.targetType().code);
+            crc = Crc64.update(0, encoding.targetType().code);
+            typeWritten = true;
         }
-        if (at < to) {
-            read(out, (int) Math.min(atMost, to - at));
+        if (position < to) {
+            read(out, (int) Math.min(maxBytes, to - position));
         }
-        if (at == to) {
-            footer(out, crc, stamp.version());
+        if (position == to) {
+            writeFooter(out, crc, encoding.version());
             done = true;
         }
         return !done;
     }
 
-    private void read(ByteBuf out, int atMost) throws IOException, InterruptedException {
-        out.ensureWritable(atMost);
-        ByteBuffer room = out.nioBuffer(out.writerIndex(), atMost);
-        ByteBuffer filled = room.duplicate();
-        int read = snapshot.read(at, room);
+    private void read(ByteBuf out, int maxBytes) throws IOException, InterruptedException {
+        out.ensureWritable(maxBytes);
+        ByteBuffer destination = out.nioBuffer(out.writerIndex(), maxBytes);
+        ByteBuffer filled = destination.duplicate();
+        int read = snapshot.read(position, destination);
         if (read < 1) {
             throw new OperatorNeededException(
-                    "The snapshot ends at byte " + at + ", in a value that was seen to reach to byte " + to
+                    "The snapshot ends at byte " + position + ", in a value that was seen to reach to byte " + to
                             + ". It was cut short after it had been read: start the copy again.");
         }
         crc = Crc64.update(crc, filled.limit(filled.position() + read));
         out.writerIndex(out.writerIndex() + read);
-        at += read;
+        position += read;
     }
 }

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** The bytes of a snapshot as far as they have arrived, to be read from any place. Thread-safe. */
+/** Random access to the bytes of an RDB snapshot that may still be arriving. Thread-safe. */
 public interface SnapshotBytes {
 
     /**
@@ -15,7 +15,7 @@ public interface SnapshotBytes {
     int read(long position, ByteBuffer into) throws IOException, InterruptedException;
 
     /** Reads until the buffer is full. */
-    default void fill(long position, ByteBuffer into) throws IOException, InterruptedException {
+    default void readFully(long position, ByteBuffer into) throws IOException, InterruptedException {
         long at = position;
         while (into.hasRemaining()) {
             int read = read(at, into);
@@ -26,8 +26,8 @@ public interface SnapshotBytes {
         }
     }
 
-    /** The bytes between two places, counted from the first. */
-    default SnapshotBytes part(long from, long to) {
+    /** A view of the bytes between two positions. */
+    default SnapshotBytes slice(long from, long to) {
         return (position, into) -> {
             if (position >= to - from) {
                 return -1;

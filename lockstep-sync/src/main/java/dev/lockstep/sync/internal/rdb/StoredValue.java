@@ -1,11 +1,13 @@
 package dev.lockstep.sync.internal.rdb;
 
 /**
- * A value as a server wrote it, which can be read any number of times.
+ * A value in its RDB encoding, which can be read any number of times.
  *
- * @param bytes from its first byte behind type and key, to its last
+ * @param bytes the encoded value, without its type byte and key
+ * @param attributes what precedes the key: its BLESS flag and the metadata of modules
+ * @param templates the snapshot's shared lists of field names, to which a hash may refer
  */
-record StoredValue(RdbType type, SnapshotBytes bytes, long length, KeyMarks marks, Templates templates) {
+record StoredValue(RdbType type, SnapshotBytes bytes, long length, KeyAttributes attributes, HashTemplates templates) {
 
     /** A cursor at its first byte. */
     RdbWindow open() {

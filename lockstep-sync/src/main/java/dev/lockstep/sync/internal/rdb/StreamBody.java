@@ -11,68 +11,68 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 
-/** A stream in another form: the same bytes, with some left out and a few put in. */
-final class StreamBody implements Body {
+/** Converts a Redis stream to another RDB encoding for RESTORE, by copying its bytes with some ranges removed or replaced. */
+final class StreamBody implements PayloadBody {
 
-    private interface Insert {
+    private interface Replacement {
         void writeTo(PayloadOutput out) throws InterruptedException, RetryLaterException;
     }
 
-    private record Edit(long from, long to, Insert instead) {}
+    private record Edit(long from, long to, Replacement replacement) {}
 
-    private static final Insert NOTHING = out -> {};
+    private static final Replacement NOTHING = out -> {};
 
     private final StoredValue value;
     private final List<Edit> edits = new ArrayList<>();
     private final Set<Loss> losses = EnumSet.noneOf(Loss.class);
     private final long length;
 
-    static StreamBody whole(StoredValue value, RdbType as)
+    static StreamBody whole(StoredValue value, RdbType targetType)
             throws IOException, InterruptedException, RetryLaterException {
-        return new StreamBody(value, as, true);
+        return new StreamBody(value, targetType, true);
     }
 
     /** Its groups with their consumers and pending entries, in a stream to which no message has been added yet. */
-    static StreamBody withoutMessages(StoredValue value, RdbType as)
+    static StreamBody withoutMessages(StoredValue value, RdbType targetType)
             throws IOException, InterruptedException, RetryLaterException {
-        return new StreamBody(value, as, false);
+        return new StreamBody(value, targetType, false);
     }
 
-    private StreamBody(StoredValue value, RdbType as, boolean messages)
+    private StreamBody(StoredValue value, RdbType targetType, boolean withMessages)
             throws IOException, InterruptedException, RetryLaterException {
         this.value = value;
-        StreamWalk walk = new StreamWalk(value.open(), true);
-        walk.skip(value.type());
-        if (!walk.hasNotedAll()) {
+        StreamScanner scanner = new StreamScanner(value.open(), true);
+        scanner.skip(value.type());
+        if (!scanner.hasRecordedAll()) {
             throw new OperatorNeededException(value.type() + " has too many groups and consumers to be rewritten as "
-                    + as + ". Leave the key out with --exclude, or copy to a newer server.");
+                    + targetType + ". Leave the key out with --exclude, or copy to a newer server.");
         }
-        long start = messages ? 0 : walk.groupsAt();
-        if (!messages) {
+        long start = withMessages ? 0 : scanner.groupsPosition();
+        if (!withMessages) {
             // No nodes, a length of 0, the last ID 0-0, and the five counters.
             // A server may refuse a group that has read more than the last counter says was added.
             // XSETID sets the true number in the end.
             edits.add(new Edit(0, start, out -> {
-                out.zeros(as.has(RdbType.STREAM_2) ? 8 : 4);
-                if (as.has(RdbType.STREAM_2)) {
-                    out.number(value.type().has(RdbType.STREAM_2) ? 1L << 62 : 0);
+                out.writeZeros(targetType.isAtLeast(RdbType.STREAM_2) ? 8 : 4);
+                if (targetType.isAtLeast(RdbType.STREAM_2)) {
+                    out.writeLength(value.type().isAtLeast(RdbType.STREAM_2) ? 1L << 62 : 0);
                 }
             }));
         }
-        for (StreamWalk.Part part : walk.parts()) {
+        for (StreamScanner.Part part : scanner.parts()) {
             if (part.from() < start) {
                 continue;
             }
-            if (!as.has(part.since())) {
+            if (!targetType.isAtLeast(part.since())) {
                 edits.add(new Edit(part.from(), part.to(), NOTHING));
-            } else if (!value.type().has(part.since())) {
-                edits.add(new Edit(part.from(), part.to(), out -> out.number(-1))); // the server estimates it
+            } else if (!value.type().isAtLeast(part.since())) {
+                edits.add(new Edit(part.from(), part.to(), out -> out.writeLength(-1))); // the server estimates it
             }
         }
-        if (!as.has(RdbType.STREAM_5)) {
-            walk.released().forEach(released -> giveToStandIn(released, as));
+        if (!targetType.isAtLeast(RdbType.STREAM_5)) {
+            scanner.released().forEach(released -> assignToPlaceholderConsumer(released, targetType));
         }
-        if (walk.hasDuplicateIds() && !as.has(RdbType.STREAM_4)) {
+        if (scanner.hasDuplicateIds() && !targetType.isAtLeast(RdbType.STREAM_4)) {
             losses.add(Loss.DUPLICATE_IDS);
         }
         edits.sort(Comparator.comparingLong(Edit::from).thenComparingLong(Edit::to));
@@ -81,16 +81,19 @@ final class StreamBody implements Body {
         this.length = counted.length();
     }
 
-    /** The released IDs follow the last consumer, in the layout of a consumer's IDs. So a name and times make them a new consumer. */
-    private void giveToStandIn(StreamWalk.Released released, RdbType as) {
+    /**
+     * Older servers have no pending entries without a consumer, which XNACK creates. Their IDs follow the last consumer, in the layout of a
+     * consumer's IDs, so inserting a name and times makes them a new consumer.
+     */
+    private void assignToPlaceholderConsumer(StreamScanner.Released released, RdbType targetType) {
         losses.add(Loss.RELEASED_ENTRIES);
-        edits.add(new Edit(released.countFrom(), released.countTo(), out -> out.number(released.consumers() + 1)));
-        edits.add(new Edit(released.idsAt(), released.idsAt(), out -> {
-            out.number(Loss.STAND_IN_CONSUMER.length());
-            out.bytes(Loss.STAND_IN_CONSUMER.getBytes(US_ASCII));
-            out.int64(0);
-            if (as.has(RdbType.STREAM_3)) {
-                out.int64(-1); // never active
+        edits.add(new Edit(released.countFrom(), released.countTo(), out -> out.writeLength(released.consumers() + 1)));
+        edits.add(new Edit(released.idsPosition(), released.idsPosition(), out -> {
+            out.writeLength(Loss.STAND_IN_CONSUMER.length());
+            out.writeBytes(Loss.STAND_IN_CONSUMER.getBytes(US_ASCII));
+            out.writeLongLE(0);
+            if (targetType.isAtLeast(RdbType.STREAM_3)) {
+                out.writeLongLE(-1); // never active
             }
         }));
     }
@@ -107,12 +110,12 @@ final class StreamBody implements Body {
 
     @Override
     public void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
-        long at = 0;
+        long position = 0;
         for (Edit edit : edits) {
-            out.copy(value.bytes(), at, edit.from());
-            edit.instead().writeTo(out);
-            at = edit.to();
+            out.copy(value.bytes(), position, edit.from());
+            edit.replacement().writeTo(out);
+            position = edit.to();
         }
-        out.copy(value.bytes(), at, value.length());
+        out.copy(value.bytes(), position, value.length());
     }
 }

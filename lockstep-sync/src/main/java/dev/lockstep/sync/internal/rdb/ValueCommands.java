@@ -10,56 +10,56 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongUnaryOperator;
 
-/** Turns a value that is too large for one payload into the commands that build it. Not thread-safe. */
+/** Turns an RDB value that is too large for one RESTORE payload into the commands that build it. Not thread-safe. */
 final class ValueCommands {
 
-    private static final int MOST_WORDS = 1024;
-    private static final int MOST_BYTES = 64 << 10;
-    private static final int DELETED = 1;
-    private static final int SAME_FIELDS = 2;
+    private static final int MAX_ARGUMENTS = 1024;
+    private static final int MAX_COMMAND_BYTES = 64 << 10;
+    private static final int FLAG_DELETED = 1;
+    private static final int FLAG_SAME_FIELDS = 2;
 
     private final StoredValue value;
     private final byte[] key;
-    private final long longest;
-    private final Conversion.Commands commands;
-    private final List<byte[]> gathered = new ArrayList<>();
+    private final long maxArgumentBytes;
+    private final ConvertedValue.CommandSink commands;
+    private final List<byte[]> pendingArguments = new ArrayList<>();
     private final List<List<byte[]>> expiries = new ArrayList<>();
-    private long gatheredBytes;
+    private long pendingBytes;
 
-    ValueCommands(StoredValue value, byte[] key, long longest, Conversion.Commands commands) {
+    ValueCommands(StoredValue value, byte[] key, long maxArgumentBytes, ConvertedValue.CommandSink commands) {
         this.value = value;
         this.key = key;
-        this.longest = longest;
+        this.maxArgumentBytes = maxArgumentBytes;
         this.commands = commands;
     }
 
     /**
-     * @param timed whether the target lets elements expire
-     * @param times gives the expiry time that is written for each
+     * @param supportsExpiry whether the target lets elements expire
+     * @param expiryMapper gives the expiry time that is written for each
      */
-    void collection(boolean timed, LongUnaryOperator times)
+    void buildCollection(boolean supportsExpiry, LongUnaryOperator expiryMapper)
             throws IOException, InterruptedException, RetryLaterException {
         String addCommand = addCommand();
         boolean isHash = value.type().family == RdbType.Family.HASH;
-        Elements.of(value, (name, valueOrScore, expireAt) -> {
+        ElementReader.forEach(value, (name, valueOrScore, expireAtMillis) -> {
             byte[] member = name.bytes();
             if (valueOrScore != null && !isHash) {
-                gather(valueOrScore.bytes());
+                addArgument(valueOrScore.bytes());
             }
-            gather(member);
+            addArgument(member);
             if (valueOrScore != null && isHash) {
-                gather(valueOrScore.bytes());
+                addArgument(valueOrScore.bytes());
             }
-            if (timed && expireAt != Elements.NEVER) {
+            if (supportsExpiry && expireAtMillis != ElementReader.NO_EXPIRY) {
                 expiries.add(List.of(
-                        word(isHash ? "HPEXPIREAT" : "SPEXPIREAT"),
+                        ascii(isHash ? "HPEXPIREAT" : "SPEXPIREAT"),
                         key,
-                        Packed.digits(times.applyAsLong(expireAt)),
-                        word(isHash ? "FIELDS" : "MEMBERS"),
-                        word("1"),
+                        PackedCursor.toDecimal(expiryMapper.applyAsLong(expireAtMillis)),
+                        ascii(isHash ? "FIELDS" : "MEMBERS"),
+                        ascii("1"),
                         member));
             }
-            if (gathered.size() >= MOST_WORDS || gatheredBytes >= MOST_BYTES) {
+            if (pendingArguments.size() >= MAX_ARGUMENTS || pendingBytes >= MAX_COMMAND_BYTES) {
                 send(addCommand);
             }
         });
@@ -82,48 +82,50 @@ final class ValueCommands {
      * the times of a consumer.
      *
      * @param groups the payload of the stream without its messages
-     * @param counters whether both the value and the target have those of Redis 7.0
+     * @param hasCounters whether both the value and the target have those of Redis 7.0
      */
-    void stream(byte[] groups, boolean counters) throws IOException, InterruptedException, RetryLaterException {
-        commands.take(List.of(word("RESTORE"), key, word("0"), groups));
+    void buildStream(byte[] groups, boolean hasCounters) throws IOException, InterruptedException, RetryLaterException {
+        commands.accept(List.of(ascii("RESTORE"), key, ascii("0"), groups));
         RdbWindow window = value.open();
-        for (long nodes = window.count(); nodes > 0; nodes--) {
-            ByteBuffer first = ByteBuffer.wrap(Piece.read(window, value.bytes()).bytes());
+        for (long nodes = window.readCount(); nodes > 0; nodes--) {
+            ByteBuffer first =
+                    ByteBuffer.wrap(LazyString.read(window, value.bytes()).bytes());
             if (first.capacity() != 2 * Long.BYTES) {
                 throw new RdbDamageException("an ID of a stream has " + first.capacity() + " bytes");
             }
-            node(
+            addStreamNode(
                     first.getLong(),
                     first.getLong(),
-                    Packed.listpack(Piece.read(window, value.bytes()).bytes()));
+                    PackedCursor.listpack(LazyString.read(window, value.bytes()).bytes()));
         }
-        window.number(); // the length
-        gather(id(window.number(), window.number()));
-        if (counters) {
-            id(window.number(), window.number()); // the first ID, which the server has noted by itself
-            gather(word("MAXDELETEDID"));
-            gather(id(window.number(), window.number()));
-            gather(word("ENTRIESADDED"));
-            gather(Packed.digits(window.number()));
+        window.readLength(); // the length
+        addArgument(id(window.readLength(), window.readLength()));
+        if (hasCounters) {
+            id(window.readLength(), window.readLength()); // the first ID, which the server has noted by itself
+            addArgument(ascii("MAXDELETEDID"));
+            addArgument(id(window.readLength(), window.readLength()));
+            addArgument(ascii("ENTRIESADDED"));
+            addArgument(PackedCursor.toDecimal(window.readLength()));
         }
         send("XSETID");
     }
 
     /** A node begins with two counts and the fields of its first message. The IDs in it count from that of the node. */
-    private void node(long millis, long sequence, Packed node) throws InterruptedException, RetryLaterException {
+    private void addStreamNode(long millis, long sequence, PackedCursor node)
+            throws InterruptedException, RetryLaterException {
         node.next();
         node.next();
-        List<byte[]> usual = new ArrayList<>();
+        List<byte[]> masterFields = new ArrayList<>();
         for (long left = node.nextNumber(); left > 0; left--) {
-            usual.add(node.next());
+            masterFields.add(node.next());
         }
         node.next();
         while (node.hasNext()) {
             long flags = node.nextNumber();
             List<byte[]> message = new ArrayList<>();
             message.add(id(millis + node.nextNumber(), sequence + node.nextNumber()));
-            if ((flags & SAME_FIELDS) != 0) {
-                for (byte[] field : usual) {
+            if ((flags & FLAG_SAME_FIELDS) != 0) {
+                for (byte[] field : masterFields) {
                     message.add(field);
                     message.add(node.next());
                 }
@@ -133,47 +135,47 @@ final class ValueCommands {
                 }
             }
             node.next(); // how many entries the message took
-            if ((flags & DELETED) == 0) {
-                message.forEach(this::gather);
+            if ((flags & FLAG_DELETED) == 0) {
+                message.forEach(this::addArgument);
                 send("XADD");
             }
         }
     }
 
-    private void gather(byte[] word) {
-        if (word.length > longest) {
-            throw tooLarge("one of its elements alone has " + word.length + " bytes");
+    private void addArgument(byte[] argument) {
+        if (argument.length > maxArgumentBytes) {
+            throw tooLarge("one of its elements alone has " + argument.length + " bytes");
         }
-        gathered.add(word);
-        gatheredBytes += word.length;
+        pendingArguments.add(argument);
+        pendingBytes += argument.length;
     }
 
     private void send(String name) throws InterruptedException, RetryLaterException {
-        if (!gathered.isEmpty()) {
-            List<byte[]> words = new ArrayList<>(List.of(word(name), key));
-            words.addAll(gathered);
-            commands.take(words);
+        if (!pendingArguments.isEmpty()) {
+            List<byte[]> args = new ArrayList<>(List.of(ascii(name), key));
+            args.addAll(pendingArguments);
+            commands.accept(args);
         }
         for (List<byte[]> expiry : expiries) {
-            commands.take(expiry);
+            commands.accept(expiry);
         }
-        gathered.clear();
+        pendingArguments.clear();
         expiries.clear();
-        gatheredBytes = 0;
+        pendingBytes = 0;
     }
 
-    OperatorNeededException tooLarge(String why) {
-        return new OperatorNeededException(value.type() + " needs a payload of more than the " + longest
-                + " bytes that the target takes, and " + why
+    OperatorNeededException tooLarge(String reason) {
+        return new OperatorNeededException(value.type() + " needs a payload of more than the " + maxArgumentBytes
+                + " bytes that the target takes, and " + reason
                 + ". Raise proto-max-bulk-len and client-query-buffer-limit at the target and grant +config|get there, or"
                 + " leave the key out with --exclude.");
     }
 
     private static byte[] id(long millis, long sequence) {
-        return word(Long.toUnsignedString(millis) + "-" + Long.toUnsignedString(sequence));
+        return ascii(Long.toUnsignedString(millis) + "-" + Long.toUnsignedString(sequence));
     }
 
-    private static byte[] word(String text) {
+    private static byte[] ascii(String text) {
         return text.getBytes(US_ASCII);
     }
 }

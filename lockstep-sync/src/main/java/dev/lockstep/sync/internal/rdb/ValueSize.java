@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/** Measures the strings of a stored value, from which its size in a server follows. */
+/** Measures the strings in an RDB-encoded value, from which its memory usage in a server is estimated. */
 public final class ValueSize {
 
     /** Of a 64-bit integer, with its sign. */
@@ -17,17 +17,17 @@ public final class ValueSize {
     private static final int MAX_HASHED_BYTES = 1 << 20;
 
     /** A string, of which only the length matters, and whether a server may store it as a number. */
-    public record Text(long length, boolean isInteger) {
-        public static final Text NONE = new Text(0, false);
+    public record StringSize(long length, boolean isInteger) {
+        public static final StringSize NONE = new StringSize(0, false);
 
-        public static Text of(ByteBuffer bytes) {
+        public static StringSize of(ByteBuffer bytes) {
             int length = bytes.remaining();
             boolean isInteger = length > 0 && length <= MAX_INTEGER_LENGTH;
             for (int i = 0; i < length && isInteger; i++) {
                 byte next = bytes.get(bytes.position() + i);
                 isInteger = (next >= '0' && next <= '9') || (next == '-' && i == 0);
             }
-            return new Text(length, isInteger);
+            return new StringSize(length, isInteger);
         }
     }
 
@@ -35,9 +35,9 @@ public final class ValueSize {
     public interface Receiver {
         /**
          * @param hash of the name of a field or a member
-         * @param value of a field, or a score; otherwise {@link Text#NONE}
+         * @param value of a field, or a score; otherwise {@link StringSize#NONE}
          */
-        void element(int hash, Text name, Text value);
+        void onElement(int hash, StringSize name, StringSize value);
     }
 
     private ValueSize() {}
@@ -56,9 +56,15 @@ public final class ValueSize {
         try {
             switch (family) {
                 case STRING ->
-                    receiver.element(0, textOf(new Piece.Encoded(value.bytes(), 0, value.length())), Text.NONE);
-                case LIST -> Elements.of(value, (name, none, expireAt) -> receiver.element(0, textOf(name), Text.NONE));
-                case SET, SORTED_SET, HASH -> Elements.of(value, (name, its, expireAt) -> member(name, its, receiver));
+                    receiver.onElement(
+                            0, sizeOf(new LazyString.Encoded(value.bytes(), 0, value.length())), StringSize.NONE);
+                case LIST ->
+                    ElementReader.forEach(
+                            value,
+                            (name, none, expireAtMillis) -> receiver.onElement(0, sizeOf(name), StringSize.NONE));
+                case SET, SORTED_SET, HASH ->
+                    ElementReader.forEach(
+                            value, (name, valueOrScore, expireAtMillis) -> measureMember(name, valueOrScore, receiver));
                 case STREAM -> {
                     return measureStream(value, receiver);
                 }
@@ -72,14 +78,14 @@ public final class ValueSize {
         return 0;
     }
 
-    private static void member(Piece name, @Nullable Piece value, Receiver receiver)
+    private static void measureMember(LazyString name, @Nullable LazyString value, Receiver receiver)
             throws IOException, InterruptedException {
-        Text ofValue = value == null ? Text.NONE : textOf(value);
+        StringSize valueSize = value == null ? StringSize.NONE : sizeOf(value);
         if (length(name) > MAX_HASHED_BYTES) {
-            receiver.element(0, textOf(name), ofValue);
+            receiver.onElement(0, sizeOf(name), valueSize);
         } else {
             ByteBuffer bytes = ByteBuffer.wrap(name.bytes());
-            receiver.element(hashOf(bytes), Text.of(bytes), ofValue);
+            receiver.onElement(hashOf(bytes), StringSize.of(bytes), valueSize);
         }
     }
 
@@ -87,29 +93,31 @@ public final class ValueSize {
     private static long measureStream(StoredValue value, Receiver receiver) throws IOException, InterruptedException {
         RdbWindow window = value.open();
         long bytes = 0;
-        for (long left = window.count(); left > 0; left--) {
+        for (long left = window.readCount(); left > 0; left--) {
             window.skipString();
-            bytes += length(Piece.read(window, value.bytes()));
+            bytes += length(LazyString.read(window, value.bytes()));
         }
-        long entries = Math.min(bytes, window.number());
+        long entries = Math.min(bytes, window.readLength());
         for (long i = 0; i < entries; i++) {
-            receiver.element(0, new Text(bytes / entries, false), Text.NONE);
+            receiver.onElement(0, new StringSize(bytes / entries, false), StringSize.NONE);
         }
         return value.length() - window.position();
     }
 
-    private static Text textOf(Piece piece) throws IOException, InterruptedException {
-        long length = length(piece);
-        return length > MAX_INTEGER_LENGTH ? new Text(length, false) : Text.of(ByteBuffer.wrap(piece.bytes()));
+    private static StringSize sizeOf(LazyString string) throws IOException, InterruptedException {
+        long length = length(string);
+        return length > MAX_INTEGER_LENGTH
+                ? new StringSize(length, false)
+                : StringSize.of(ByteBuffer.wrap(string.bytes()));
     }
 
     /** Reads no more than the header of a string. */
-    private static long length(Piece piece) throws IOException, InterruptedException {
-        if (!(piece instanceof Piece.Encoded encoded)) {
-            return piece.bytes().length;
+    private static long length(LazyString string) throws IOException, InterruptedException {
+        if (!(string instanceof LazyString.Encoded encoded)) {
+            return string.bytes().length;
         }
         ByteBuffer header = ByteBuffer.allocate((int) Math.min(MAX_HEADER_BYTES, encoded.to() - encoded.from()));
-        encoded.source().fill(encoded.from(), header);
+        encoded.source().readFully(encoded.from(), header);
         return RdbString.announcedLength(header.array());
     }
 }

@@ -1,7 +1,7 @@
 /**
- * The bytes of a snapshot: where a value begins and ends, and which form of it a server takes.
+ * Parses RDB snapshots and DUMP payloads: finds where each value begins and ends, and converts it to an encoding that the target accepts.
  *
- * <p>{@link dev.lockstep.sync.internal.rdb.CutValue} is where the bytes of a key leave the snapshot. Knows neither files nor sockets.
+ * <p>{@link dev.lockstep.sync.internal.rdb.RawValue} gives access to the bytes of one value. The package uses neither files nor sockets.
  */
 @NullMarked
 package dev.lockstep.sync.internal.rdb;

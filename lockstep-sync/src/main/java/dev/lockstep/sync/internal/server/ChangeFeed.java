@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
@@ -20,38 +20,38 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ChangeFeed implements AutoCloseable {
 
-    private static final int MAX_KEY = 512 << 20;
-    private static final String EVENTS = "__keyevent@";
-    private static final Pattern CHANNEL = Pattern.compile(EVENTS + "(\\d{1,9})__:");
-    private static final CommandWords PING = CommandWords.of("PING");
+    private static final int MAX_KEY_BYTES = 512 << 20;
+    private static final String EVENT_CHANNEL_PREFIX = "__keyevent@";
+    private static final Pattern CHANNEL = Pattern.compile(EVENT_CHANNEL_PREFIX + "(\\d{1,9})__:");
+    private static final RespCommand PING = RespCommand.of("PING");
 
     /** Receives the reports on the connection's event loop, which must not be blocked. */
     public interface Listener {
 
         /** A key of this name has changed, in any database. */
-        void key(byte[] key);
+        void onKeyChanged(byte[] key);
 
         /** This key has changed. Only keyspace events name the database. */
-        default void key(int database, byte[] key) {
-            key(key);
+        default void onKeyChanged(int database, byte[] key) {
+            onKeyChanged(key);
         }
 
         /** Any key may have changed: a database was emptied. */
-        void flushed();
+        void onFlush();
 
         /** No more reports will come. Called once, and not for a feed that was closed or never began. */
-        void broken(String why);
+        void onDisconnected(String reason);
     }
 
     private final ServerLink link;
     private final Listener listener;
-    private volatile boolean reportsLoss;
+    private volatile boolean notifiesDisconnect;
 
     // Confined to the event loop.
-    private final ReplyDecoder decoder = new ReplyDecoder(MAX_KEY, true);
+    private final ReplyDecoder decoder = new ReplyDecoder(MAX_KEY_BYTES, true);
     private final ArrayDeque<CompletableFuture<Reply>> unanswered = new ArrayDeque<>();
     private boolean streaming;
-    private @Nullable String lost;
+    private @Nullable String closeReason;
 
     private ChangeFeed(ServerLink link, Listener listener) {
         this.link = link;
@@ -78,36 +78,36 @@ public final class ChangeFeed implements AutoCloseable {
      */
     public static ChangeFeed events(ServerAccess access, NodeAddress node, Listener listener)
             throws RetryLaterException, InterruptedException {
-        return open(access, node, listener, "PSUBSCRIBE " + EVENTS + "*__:*");
+        return open(access, node, listener, "PSUBSCRIBE " + EVENT_CHANNEL_PREFIX + "*__:*");
     }
 
     private static ChangeFeed open(ServerAccess access, NodeAddress node, Listener listener, String... commands)
             throws RetryLaterException, InterruptedException {
-        CompletableFuture<String> loss = new CompletableFuture<>();
-        var opening = access.link(node, "lockstep-feed", loss::complete);
-        boolean begun = false;
+        CompletableFuture<String> disconnect = new CompletableFuture<>();
+        var opening = access.openLink(node, "lockstep-feed", disconnect::complete);
+        boolean started = false;
         try {
             ServerLink link =
                     ServerAccess.await(opening, node, access.deployment().timeout());
             ChangeFeed feed = new ChangeFeed(link, listener);
-            var unused = loss.thenAccept(why -> link.run(() -> feed.gone(why)));
+            var unused = disconnect.thenAccept(reason -> link.runOnLoop(() -> feed.onLinkClosed(reason)));
             ServerConnection connection =
                     new ServerConnection(link, access.deployment().timeout());
             for (String text : commands) {
-                CommandWords command = CommandWords.of(text.split(" "));
+                RespCommand command = RespCommand.of(text.split(" "));
                 if (connection.awaitOrError(feed.call(command), command) instanceof Reply.Failure failure) {
-                    throw failure.retryOrStop(node + " answered " + text + " with: " + failure.text(), "");
+                    throw failure.toRetryOrThrow(node + " answered " + text + " with: " + failure.text(), "");
                 }
             }
-            feed.reportsLoss = true;
-            // The listener has not heard of a loss before this line.
+            feed.notifiesDisconnect = true;
+            // The listener was not notified of a disconnect before this point.
             if (link.isLost()) {
                 throw new RetryLaterException(node + " closed the connection on which it was to tell of changes");
             }
-            begun = true;
+            started = true;
             return feed;
         } finally {
-            if (!begun) {
+            if (!started) {
                 var unused = opening.thenAccept(ServerLink::close);
             }
         }
@@ -131,11 +131,11 @@ public final class ChangeFeed implements AutoCloseable {
         });
     }
 
-    private CompletableFuture<Reply> call(CommandWords command) {
+    private CompletableFuture<Reply> call(RespCommand command) {
         CompletableFuture<Reply> reply = new CompletableFuture<>();
-        link.run(() -> {
-            if (lost != null) {
-                reply.completeExceptionally(noAnswer(lost));
+        link.runOnLoop(() -> {
+            if (closeReason != null) {
+                reply.completeExceptionally(noAnswer(closeReason));
                 return;
             }
             unanswered.add(reply);
@@ -145,7 +145,7 @@ public final class ChangeFeed implements AutoCloseable {
                 link.send(request, 0, none -> {});
             } else {
                 streaming = true;
-                link.stream(command, this::arrived);
+                link.stream(command, this::onBytes);
             }
         });
         // An event loop that has been shut down drops the action.
@@ -155,16 +155,16 @@ public final class ChangeFeed implements AutoCloseable {
         return reply;
     }
 
-    private void arrived(ByteBuf bytes) {
+    private void onBytes(ByteBuf bytes) {
         Reply reply;
         while ((reply = decoder.next(bytes)) != null) {
             List<Reply> parts = reply.elements();
             if (parts.size() == 2 && "invalidate".equals(parts.get(0).string())) {
-                invalidated(parts.get(1));
+                onInvalidate(parts.get(1));
             } else if (parts.size() == 4 && "pmessage".equals(parts.get(0).string())) {
                 Matcher channel = CHANNEL.matcher(String.valueOf(parts.get(2).string()));
                 if (channel.lookingAt() && parts.get(3) instanceof Reply.Bulk name) {
-                    listener.key(Integer.parseInt(channel.group(1)), name.bytes());
+                    listener.onKeyChanged(Integer.parseInt(channel.group(1)), name.bytes());
                 }
             } else if (unanswered.isEmpty()) {
                 throw new IllegalStateException("it sent a reply without a request");
@@ -174,35 +174,35 @@ public final class ChangeFeed implements AutoCloseable {
         }
     }
 
-    private void invalidated(Reply keys) {
+    private void onInvalidate(Reply keys) {
         if (keys instanceof Reply.Nil) {
-            listener.flushed();
+            listener.onFlush();
         }
         for (Reply key : keys.elements()) {
             if (key instanceof Reply.Bulk name) {
-                listener.key(name.bytes());
+                listener.onKeyChanged(name.bytes());
             }
         }
     }
 
-    private void gone(String why) {
-        lost = why;
-        if (reportsLoss) {
-            listener.broken(why);
+    private void onLinkClosed(String reason) {
+        closeReason = reason;
+        if (notifiesDisconnect) {
+            listener.onDisconnected(reason);
         }
         CompletableFuture<Reply> reply;
         while ((reply = unanswered.poll()) != null) {
-            reply.completeExceptionally(noAnswer(why));
+            reply.completeExceptionally(noAnswer(reason));
         }
     }
 
-    private OperatorNeededException noAnswer(String why) {
-        return new OperatorNeededException("No answer from " + link.node() + ": " + why);
+    private OperatorNeededException noAnswer(String reason) {
+        return new OperatorNeededException("No answer from " + link.node() + ": " + reason);
     }
 
     @Override
     public void close() {
-        reportsLoss = false;
+        notifiesDisconnect = false;
         link.close();
     }
 }

@@ -15,20 +15,21 @@ public final class CommandStats {
 
     /** How often the server has run each command, by names such as {@code xack} or {@code xgroup|create}. */
     public static Map<String, Long> calls(String info) {
-        return figures(info, 2);
+        return parse(info, 2);
     }
 
     /** For how many microseconds the server has run each command, by the same names. */
     public static Map<String, Long> micros(String info) {
-        return figures(info, 3);
+        return parse(info, 3);
     }
 
-    private static Map<String, Long> figures(String info, int group) {
-        Map<String, Long> figures = new HashMap<>();
+    private static Map<String, Long> parse(String info, int group) {
+        Map<String, Long> valueByCommand = new HashMap<>();
         LINE.matcher(info)
                 .results()
                 .filter(line -> line.group(group) != null)
-                .forEach(line -> figures.put(line.group(1).toLowerCase(Locale.ROOT), Long.valueOf(line.group(group))));
-        return figures;
+                .forEach(line ->
+                        valueByCommand.put(line.group(1).toLowerCase(Locale.ROOT), Long.valueOf(line.group(group))));
+        return valueByCommand;
     }
 }

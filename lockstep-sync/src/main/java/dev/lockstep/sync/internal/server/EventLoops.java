@@ -28,8 +28,8 @@ final class EventLoops implements AutoCloseable {
     }
 
     /**
-     * The loop of a new connection. Each shard opens the same few connections, of which one may carry all data. In turns, these would
-     * meet on a few loops. Steps of the golden ratio spread every second, third or n-th connection too.
+     * The loop of a new connection. Each shard opens the same few connections, of which one may carry all data. With round-robin, those
+     * would cluster on a few loops. Steps of the golden ratio spread every second, third or n-th connection too.
      */
     EventLoop forLink() {
         long fraction = Integer.toUnsignedLong(links.getAndIncrement() * GOLDEN);

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 /** The name under which a source offers PSYNC. A service that has renamed the command treats that name as a secret. Immutable. */
 public final class PsyncName {
 
-    public static final PsyncName USUAL = new PsyncName("PSYNC", Map.of());
+    public static final PsyncName DEFAULT = new PsyncName("PSYNC", Map.of());
 
     /** A server repeats a name that it does not know, and may cut it short. */
     private static final Pattern ECHOED_NAME = Pattern.compile("(?is)(unknown command).*");
@@ -29,14 +29,14 @@ public final class PsyncName {
     }
 
     /** With this name at each node that has none of its own. */
-    public PsyncName with(String other) {
-        return new PsyncName(checked(other), byNode);
+    public PsyncName with(String defaultName) {
+        return new PsyncName(checked(defaultName), byNode);
     }
 
     /** With this name at one node. */
-    public PsyncName with(NodeAddress node, String own) {
+    public PsyncName with(NodeAddress node, String nodeName) {
         Map<NodeAddress, String> names = new HashMap<>(byNode);
-        names.put(node, checked(own));
+        names.put(node, checked(nodeName));
         return new PsyncName(name, Map.copyOf(names));
     }
 
@@ -49,7 +49,7 @@ public final class PsyncName {
     }
 
     /** The name at this node. The methods that send or hide a name need it. */
-    public PsyncName at(NodeAddress node) {
+    public PsyncName forNode(NodeAddress node) {
         return new PsyncName(byNode.getOrDefault(node, name), Map.of());
     }
 
@@ -68,12 +68,12 @@ public final class PsyncName {
         return !name.equalsIgnoreCase("PSYNC") || !byNode.isEmpty();
     }
 
-    public CommandWords command(String history, String offset) {
-        return CommandWords.of(name, history, offset);
+    public RespCommand command(String replicationId, String offset) {
+        return RespCommand.of(name, replicationId, offset);
     }
 
     /** A server's answer without the secret. */
-    public String hiddenIn(String answer) {
+    public String redact(String answer) {
         return isRenamed()
                 ? Pattern.compile(name, Pattern.LITERAL | Pattern.CASE_INSENSITIVE)
                         .matcher(ECHOED_NAME.matcher(answer).replaceFirst("$1"))

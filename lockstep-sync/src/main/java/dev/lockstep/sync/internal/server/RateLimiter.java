@@ -5,45 +5,45 @@ import java.util.function.LongSupplier;
 /** Limits a rate per second, by making the caller wait. Thread-safe. */
 public final class RateLimiter {
 
-    private static final long SECOND = 1_000_000_000;
-    private static final long MILLI = 1_000_000;
+    private static final long NANOS_PER_SECOND = 1_000_000_000;
+    private static final long NANOS_PER_MILLI = 1_000_000;
     /** A shorter sleep would overshoot, so the wait is postponed to a later call. */
-    private static final long SHORTEST = 5 * MILLI;
+    private static final long MIN_SLEEP_NANOS = 5 * NANOS_PER_MILLI;
 
     private final long perSecond;
-    private final LongSupplier clock;
-    private long freeAt;
-    private boolean begun;
+    private final LongSupplier nanoClock;
+    private long nextFreeNanos;
+    private boolean started;
 
     /**
      * @param perSecond 0 for no limit
-     * @param clock monotonic nanoseconds
+     * @param nanoClock monotonic nanoseconds
      */
-    public RateLimiter(long perSecond, LongSupplier clock) {
+    public RateLimiter(long perSecond, LongSupplier nanoClock) {
         this.perSecond = perSecond;
-        this.clock = clock;
+        this.nanoClock = nanoClock;
     }
 
     /** Takes so many permits, and returns at about their turn. */
-    public void take(long many) throws InterruptedException {
-        long wait = reserve(many);
-        if (wait >= SHORTEST) {
-            Thread.sleep(wait / MILLI, (int) (wait % MILLI));
+    public void acquire(long permits) throws InterruptedException {
+        long waitNanos = reserve(permits);
+        if (waitNanos >= MIN_SLEEP_NANOS) {
+            Thread.sleep(waitNanos / NANOS_PER_MILLI, (int) (waitNanos % NANOS_PER_MILLI));
         }
     }
 
     /** Takes so many permits, and returns the nanoseconds until their turn. */
-    public synchronized long reserve(long many) {
+    public synchronized long reserve(long permits) {
         if (perSecond == 0) {
             return 0;
         }
-        long now = clock.getAsLong();
-        if (!begun || freeAt < now) {
-            begun = true;
-            freeAt = now;
+        long nowNanos = nanoClock.getAsLong();
+        if (!started || nextFreeNanos < nowNanos) {
+            started = true;
+            nextFreeNanos = nowNanos;
         }
-        long wait = freeAt - now;
-        freeAt += many * SECOND / perSecond;
-        return wait;
+        long waitNanos = nextFreeNanos - nowNanos;
+        nextFreeNanos += permits * NANOS_PER_SECOND / perSecond;
+        return waitNanos;
     }
 }

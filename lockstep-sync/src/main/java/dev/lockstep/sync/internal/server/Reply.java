@@ -52,10 +52,10 @@ public sealed interface Reply {
 
     /** An array of names and values, as {@code HGETALL} returns it, in its order. */
     default Map<String, Reply> fields() {
-        List<Reply> words = elements();
+        List<Reply> pairs = elements();
         Map<String, Reply> fields = new LinkedHashMap<>();
-        for (int i = 0; i + 1 < words.size(); i += 2) {
-            fields.put(String.valueOf(words.get(i).string()), words.get(i + 1));
+        for (int i = 0; i + 1 < pairs.size(); i += 2) {
+            fields.put(String.valueOf(pairs.get(i).string()), pairs.get(i + 1));
         }
         return fields;
     }
@@ -107,8 +107,8 @@ public sealed interface Reply {
         }
 
         /** Whether the command has not run, and may succeed later. No command may be skipped, so any other error stops a copy. */
-        public boolean isPassing() {
-            return code().isPassing();
+        public boolean isTransient() {
+            return code().isTransient();
         }
 
         /** Whether the node does not serve the key now, because its slot moves or has moved. */
@@ -117,16 +117,16 @@ public sealed interface Reply {
         }
 
         /**
-         * The exception to throw for an error that may pass.
+         * Returns the exception to throw for a transient error.
          *
-         * @param advice follows {@code why} if the error lasts
-         * @throws ErrorReplyException if it lasts
+         * @param advice is appended to the message if the error is permanent
+         * @throws ErrorReplyException if it is permanent
          */
-        public RetryLaterException retryOrStop(String why, String advice) {
-            if (!isPassing()) {
-                throw new ErrorReplyException(why + advice, text);
+        public RetryLaterException toRetryOrThrow(String message, String advice) {
+            if (!isTransient()) {
+                throw new ErrorReplyException(message + advice, text);
             }
-            return new RetryLaterException(why, code());
+            return new RetryLaterException(message, code());
         }
     }
 

@@ -18,15 +18,15 @@ final class ReplyDecoder {
     /** A server repeats the arguments of a command that it does not know. They may hold secret values, so they are cut off. */
     private static final Pattern ECHOED_ARGUMENTS = Pattern.compile(",? with args beginning with:.*", Pattern.DOTALL);
 
-    private static final int MAX_LINE = 64 << 10;
+    private static final int MAX_LINE_BYTES = 64 << 10;
     private static final int MAX_DEPTH = 32;
     private static final int FIRST_BUFFER_BYTES = 16 << 10;
 
     private static final long OK_LINE = packed("+OK\r\n");
-    private static final long QUEUED_BEGINNING = packed("+QUEUED\r");
+    private static final long QUEUED_PREFIX = packed("+QUEUED\r");
     private static final long DIGIT_LINE = packed(":\0\r\n");
 
-    private final int maxBulk;
+    private final int maxBulkBytes;
     private final boolean resp3;
 
     private byte[] line = new byte[128];
@@ -36,7 +36,7 @@ final class ReplyDecoder {
 
     private int bulkLength;
     private int bulkFilled;
-    private final ArrayDeque<OpenArray> open = new ArrayDeque<>();
+    private final ArrayDeque<OpenArray> openArrays = new ArrayDeque<>();
 
     /** An array whose elements are being received. */
     private static final class OpenArray {
@@ -49,14 +49,14 @@ final class ReplyDecoder {
         }
     }
 
-    /** @param maxBulk how long a string may be, in bytes */
-    ReplyDecoder(int maxBulk) {
-        this(maxBulk, false);
+    /** @param maxBulkBytes how long a string may be, in bytes */
+    ReplyDecoder(int maxBulkBytes) {
+        this(maxBulkBytes, false);
     }
 
     /** @param resp3 whether to accept what a {@link ChangeFeed} gets of RESP3: pushes and maps, both as arrays, and its null */
-    ReplyDecoder(int maxBulk, boolean resp3) {
-        this.maxBulk = maxBulk;
+    ReplyDecoder(int maxBulkBytes, boolean resp3) {
+        this.maxBulkBytes = maxBulkBytes;
         this.resp3 = resp3;
     }
 
@@ -68,9 +68,9 @@ final class ReplyDecoder {
     @Nullable
     Reply next(ByteBuf in) {
         while (in.isReadable()) {
-            Reply reply = bulk == null && lineLength == 0 ? frequent(in) : null;
+            Reply reply = bulk == null && lineLength == 0 ? tryFastPath(in) : null;
             if (reply == null) {
-                reply = bulk != null ? bulk(in, bulk) : line(in);
+                reply = bulk != null ? readBulk(in, bulk) : readLine(in);
             }
             if (reply != null) {
                 reply = addToOpenArrays(reply);
@@ -83,7 +83,7 @@ final class ReplyDecoder {
     }
 
     /** Takes one of the replies that most writes get, by a single read; null if another one comes, or fewer than nine bytes. */
-    private static @Nullable Reply frequent(ByteBuf in) {
+    private static @Nullable Reply tryFastPath(ByteBuf in) {
         int at = in.readerIndex();
         if (in.writerIndex() - at <= Long.BYTES) {
             return null;
@@ -93,7 +93,7 @@ final class ReplyDecoder {
             in.readerIndex(at + 5);
             return Reply.Status.OK;
         }
-        if (first == QUEUED_BEGINNING && in.getByte(at + Long.BYTES) == '\n') {
+        if (first == QUEUED_PREFIX && in.getByte(at + Long.BYTES) == '\n') {
             in.readerIndex(at + 9);
             return Reply.Status.QUEUED;
         }
@@ -112,20 +112,20 @@ final class ReplyDecoder {
     /** Adds a reply to the open array. Returns the outermost reply if that is now complete, else null. */
     private @Nullable Reply addToOpenArrays(Reply reply) {
         Reply complete = reply;
-        while (!open.isEmpty()) {
-            OpenArray array = open.getLast();
+        while (!openArrays.isEmpty()) {
+            OpenArray array = openArrays.getLast();
             array.elements.add(complete);
             if (--array.missing > 0) {
                 return null;
             }
-            open.removeLast();
+            openArrays.removeLast();
             complete = new Reply.Many(array.elements);
         }
         return complete;
     }
 
-    private @Nullable Reply bulk(ByteBuf in, byte[] begun) {
-        byte[] buffer = begun;
+    private @Nullable Reply readBulk(ByteBuf in, byte[] partial) {
+        byte[] buffer = partial;
         int wanted = Math.min(in.readableBytes(), bulkLength + 2 - bulkFilled);
         if (bulkFilled + wanted > buffer.length) {
             long doubled = Math.max(2L * buffer.length, bulkFilled + (long) wanted);
@@ -144,11 +144,11 @@ final class ReplyDecoder {
         return new Reply.Bulk(Arrays.copyOf(buffer, bulkLength));
     }
 
-    private @Nullable Reply line(ByteBuf in) {
+    private @Nullable Reply readLine(ByteBuf in) {
         int end = in.indexOf(in.readerIndex(), in.writerIndex(), (byte) '\n');
         int count = (end < 0 ? in.writerIndex() : end + 1) - in.readerIndex();
-        if (lineLength + count > MAX_LINE) {
-            throw malformed("a line of more than " + MAX_LINE + " bytes");
+        if (lineLength + count > MAX_LINE_BYTES) {
+            throw malformed("a line of more than " + MAX_LINE_BYTES + " bytes");
         }
         if (lineLength + count > line.length) {
             line = Arrays.copyOf(line, Math.max(2 * line.length, lineLength + count));
@@ -185,7 +185,7 @@ final class ReplyDecoder {
                 return Reply.Count.of(number(end));
             }
             case '$' -> {
-                int length = length(end, maxBulk, "a string");
+                int length = length(end, maxBulkBytes, "a string");
                 if (length < 0) {
                     return Reply.Nil.NIL;
                 }
@@ -201,10 +201,10 @@ final class ReplyDecoder {
                 if (count <= 0) {
                     return count < 0 ? Reply.Nil.NIL : new Reply.Many(List.of());
                 }
-                if (open.size() == MAX_DEPTH) {
+                if (openArrays.size() == MAX_DEPTH) {
                     throw malformed("arrays within arrays, more than " + MAX_DEPTH + " deep");
                 }
-                open.addLast(new OpenArray(count));
+                openArrays.addLast(new OpenArray(count));
                 return null;
             }
             default -> throw malformed(String.format("a reply that begins with the byte 0x%02x", line[0]));
@@ -227,10 +227,10 @@ final class ReplyDecoder {
         return new String(line, 1, end - 1, StandardCharsets.UTF_8);
     }
 
-    private int length(int end, int max, String what) {
+    private int length(int end, int max, String kind) {
         long length = number(end);
         if (length < -1 || length > max) {
-            throw malformed("the announcement of " + what + " of length " + length + "; at most " + max);
+            throw malformed("the announcement of " + kind + " of length " + length + "; at most " + max);
         }
         return (int) length;
     }
@@ -243,8 +243,8 @@ final class ReplyDecoder {
         }
     }
 
-    private static OperatorNeededException malformed(String seen) {
-        return new OperatorNeededException("Expected a reply of a Redis server in RESP2, got " + seen
+    private static OperatorNeededException malformed(String actual) {
+        return new OperatorNeededException("Expected a reply of a Redis server in RESP2, got " + actual
                 + ". Is this the port of a Redis or Valkey server, with or without TLS as the URI says?");
     }
 }

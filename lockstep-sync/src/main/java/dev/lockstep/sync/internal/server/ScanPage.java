@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.server;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.List;
@@ -19,11 +19,11 @@ public record ScanPage(String cursor, List<byte[]> keys) {
     public static final String START = "0";
 
     /** @param match the pattern of the keys; null for all */
-    public static CommandWords command(String cursor, int count, byte @Nullable [] match) {
+    public static RespCommand command(String cursor, int count, byte @Nullable [] match) {
         byte[] pageSize = ascii(Integer.toString(count));
         return match == null
-                ? CommandWords.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize)
-                : CommandWords.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize, ascii("MATCH"), match);
+                ? RespCommand.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize)
+                : RespCommand.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize, ascii("MATCH"), match);
     }
 
     /** @throws OperatorNeededException if the reply has no cursor */

@@ -19,22 +19,25 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** The way to the servers of one deployment: its topology, and connections to its nodes, on an event loop for each core. Thread-safe. */
+/**
+ * Gives access to the servers of one deployment: tracks its topology, and opens connections to its nodes, on one event loop per core.
+ * Thread-safe.
+ */
 public final class ServerAccess implements AutoCloseable {
 
-    /** What {@code CLIENT LIST} shows for a connection that only asks questions. */
-    public static final String PROBE = "lockstep-preflight";
+    /** The name in {@code CLIENT LIST} of a connection that only runs checks. */
+    public static final String PROBE_CLIENT_NAME = "lockstep-preflight";
 
     /** What {@code CLIENT LIST} shows for a connection that reads values of a source. */
-    public static final String READER = "lockstep-source-reader";
+    public static final String READER_CLIENT_NAME = "lockstep-source-reader";
 
     /** Each has a selector and buffers of its own, and more would not be busy. */
-    private static final int MOST_LOOPS = 16;
+    private static final int MAX_LOOPS = 16;
 
     /** What a caller wants to know from one server. */
     @FunctionalInterface
-    public interface Question<T> {
-        T askOf(ServerConnection server) throws RetryLaterException, InterruptedException;
+    public interface Query<T> {
+        T run(ServerConnection server) throws RetryLaterException, InterruptedException;
     }
 
     private final Deployment deployment;
@@ -55,9 +58,9 @@ public final class ServerAccess implements AutoCloseable {
      * @throws dev.lockstep.topology.TopologyException if the deployment cannot be reached
      */
     public static ServerAccess open(Deployment deployment, NetworkThreads threads, String threadName) {
-        TopologyWatcher watcher = TopologyWatcher.open(Distance.allowedFor(deployment), threads.resources());
+        TopologyWatcher watcher = TopologyWatcher.open(RoundTripTime.withWanTimeouts(deployment), threads.resources());
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
-            watcher.addListener(new OutdatedUri(deployment.seeds()));
+            watcher.addListener(new OutdatedUriWarner(deployment.seeds()));
         }
         return onNewLoops(deployment, watcher, threadName, watcher::close);
     }
@@ -70,7 +73,7 @@ public final class ServerAccess implements AutoCloseable {
     private static ServerAccess onNewLoops(
             Deployment deployment, TopologyWatcher watcher, String threadName, Runnable alsoClose) {
         EventLoops loops = new EventLoops(
-                threadName, Math.min(MOST_LOOPS, Runtime.getRuntime().availableProcessors()));
+                threadName, Math.min(MAX_LOOPS, Runtime.getRuntime().availableProcessors()));
         return new ServerAccess(deployment, watcher, loops, () -> {
             loops.close();
             alsoClose.run();
@@ -78,7 +81,7 @@ public final class ServerAccess implements AutoCloseable {
     }
 
     /** This access with the credentials, TLS settings and timeouts of another URI. It works until this one is closed. */
-    public ServerAccess loggingInAs(Deployment other) {
+    public ServerAccess withLoginOf(Deployment other) {
         return new ServerAccess(other, watcher, loops, () -> {});
     }
 
@@ -132,27 +135,27 @@ public final class ServerAccess implements AutoCloseable {
     }
 
     /** Makes the topology check a node again. */
-    public void suspect(NodeAddress node, String why) {
-        watcher.suspect(node, why);
+    public void suspect(NodeAddress node, String reason) {
+        watcher.suspect(node, reason);
     }
 
-    /** Connects to a node for a few questions. */
+    /** Opens a short-lived connection to a node. */
     public ServerConnection probe(NodeAddress node) throws RetryLaterException, InterruptedException {
         return probe(node, deployment.timeout());
     }
 
     /** @param timeout for the connection, and for each reply */
     public ServerConnection probe(NodeAddress node, Duration timeout) throws RetryLaterException, InterruptedException {
-        return new ServerConnection(await(link(node, PROBE, why -> {}), node, timeout), timeout);
+        return new ServerConnection(await(openLink(node, PROBE_CLIENT_NAME, reason -> {}), node, timeout), timeout);
     }
 
     /** Asks these nodes one after another, each on a new connection. */
-    public <T> List<T> askEach(List<NodeAddress> nodes, Question<T> question)
+    public <T> List<T> queryEach(List<NodeAddress> nodes, Query<T> query)
             throws RetryLaterException, InterruptedException {
         List<T> answers = new ArrayList<>();
         for (NodeAddress node : nodes) {
             try (ServerConnection server = probe(node)) {
-                answers.add(question.askOf(server));
+                answers.add(query.run(server));
             }
         }
         return answers;
@@ -172,12 +175,12 @@ public final class ServerAccess implements AutoCloseable {
     public List<ServerConnection> connect(List<Node> nodes, String name, Duration timeout)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<ServerLink>> links = nodes.stream()
-                .map(node -> link(node.address(), name, why -> {}))
+                .map(node -> openLink(node.address(), name, reason -> {}))
                 .toList();
         List<ServerConnection> connections = new ArrayList<>();
-        takeAllOrNone(links, i -> {
+        initializeAllOrClose(links, i -> {
             ServerLink link = await(links.get(i), nodes.get(i).address(), timeout);
-            link.useExpiries(ExpiryTimes.of(ServerVersion.parse(nodes.get(i).version())));
+            link.setExpiryQuery(ExpiryQuery.of(ServerVersion.parse(nodes.get(i).version())));
             connections.add(new ServerConnection(link, timeout));
         });
         return connections;
@@ -185,20 +188,20 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Waits for the link with an index, and puts it to use. */
     @FunctionalInterface
-    public interface Taking {
-        void take(int index) throws RetryLaterException, InterruptedException;
+    public interface LinkInitializer {
+        void initialize(int index) throws RetryLaterException, InterruptedException;
     }
 
-    /** Takes each link. If that fails for one, it closes all, also those that come later. */
-    public static void takeAllOrNone(List<CompletableFuture<ServerLink>> links, Taking taking)
+    /** Initializes each link. If that fails for one, closes all, including those that connect later. */
+    public static void initializeAllOrClose(List<CompletableFuture<ServerLink>> links, LinkInitializer initializer)
             throws RetryLaterException, InterruptedException {
-        int taken = 0;
+        int initialized = 0;
         try {
-            for (; taken < links.size(); taken++) {
-                taking.take(taken);
+            for (; initialized < links.size(); initialized++) {
+                initializer.initialize(initialized);
             }
         } finally {
-            if (taken < links.size()) {
+            if (initialized < links.size()) {
                 links.forEach(link -> link.thenAccept(ServerLink::close));
             }
         }
@@ -208,24 +211,24 @@ public final class ServerAccess implements AutoCloseable {
      * Begins to connect, for a caller that reads the replies on the event loop. Two links may have different loops. See
      * {@link ServerLinkOpener#open}.
      */
-    public CompletableFuture<ServerLink> link(NodeAddress node, String name, ServerLink.Listener listener) {
+    public CompletableFuture<ServerLink> openLink(NodeAddress node, String name, ServerLink.Listener listener) {
         return opener().open(loops.forLink(), node, name, listener);
     }
 
-    /** @throws RetryLaterException if the {@link #link} fails, or is not made in time; one that comes later is closed */
+    /** @throws RetryLaterException if the {@link #openLink} fails, or is not made in time; one that comes later is closed */
     public static ServerLink await(CompletableFuture<ServerLink> link, NodeAddress node, Duration timeout)
             throws RetryLaterException, InterruptedException {
-        boolean made = false;
+        boolean connected = false;
         try {
             ServerLink open = link.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
-            made = true;
+            connected = true;
             return open;
         } catch (TimeoutException e) {
             throw new RetryLaterException("no connection to " + node + " within " + timeout.toMillis() + " ms");
         } catch (ExecutionException e) {
             throw RetryLaterException.of(e);
         } finally {
-            if (!made) {
+            if (!connected) {
                 link.thenAccept(ServerLink::close);
             }
         }
@@ -233,7 +236,7 @@ public final class ServerAccess implements AutoCloseable {
 
     /** For a caller that runs on {@link #nextLoop a loop}, and reconnects there by itself. */
     public ServerLinkOpener opener() {
-        return new ServerLinkOpener(Distance.allowedFor(deployment));
+        return new ServerLinkOpener(RoundTripTime.withWanTimeouts(deployment));
     }
 
     /** Each of the loops in turn. */

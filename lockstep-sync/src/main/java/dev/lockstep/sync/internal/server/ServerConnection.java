@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.RespBytes;
+import dev.lockstep.sync.internal.command.RespBuffer;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
@@ -26,11 +26,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ServerConnection implements AutoCloseable {
 
-    private static final CommandWords MULTI = CommandWords.of("MULTI");
-    private static final CommandWords EXEC = CommandWords.of("EXEC");
+    private static final RespCommand MULTI = RespCommand.of("MULTI");
+    private static final RespCommand EXEC = RespCommand.of("EXEC");
 
     /** How often within the timeout {@link #awaitAll} checks that bytes move. */
-    private static final int CHECKS = 10;
+    private static final int PROGRESS_CHECKS = 10;
 
     private static final int PAGE_KEYS = 1_000;
 
@@ -51,31 +51,31 @@ public final class ServerConnection implements AutoCloseable {
         return link.isLost();
     }
 
-    public Distance distance() {
-        return link.distance();
+    public RoundTripTime roundTripTime() {
+        return link.roundTripTime();
     }
 
-    public ExpiryTimes expiries() {
-        return link.expiries();
+    public ExpiryQuery expiryQuery() {
+        return link.expiryQuery();
     }
 
-    public CompletableFuture<Reply> send(CommandWords command) {
+    public CompletableFuture<Reply> send(RespCommand command) {
         return link.call(command);
     }
 
     /**
      * Waits for the reply to a command that was sent.
      *
-     * @throws RetryLaterException if it does not come, or is an error that may pass
+     * @throws RetryLaterException if it does not come, or is a transient error
      * @throws ErrorReplyException if it is another error
      */
-    public Reply await(CompletableFuture<Reply> reply, CommandWords command)
+    public Reply await(CompletableFuture<Reply> reply, RespCommand command)
             throws RetryLaterException, InterruptedException {
-        return accepted(awaitOrError(reply, command), command);
+        return requireSuccess(awaitOrError(reply, command), command);
     }
 
     /** As {@link #await}, but returns an error reply instead of throwing. */
-    public Reply awaitOrError(CompletableFuture<Reply> reply, CommandWords command)
+    public Reply awaitOrError(CompletableFuture<Reply> reply, RespCommand command)
             throws RetryLaterException, InterruptedException {
         try {
             return reply.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
@@ -88,54 +88,58 @@ public final class ServerConnection implements AutoCloseable {
     }
 
     /** Returns a reply that has arrived, or throws as {@link #await} does if it is an error. */
-    public Reply accepted(Reply reply, CommandWords command) throws RetryLaterException {
+    public Reply requireSuccess(Reply reply, RespCommand command) throws RetryLaterException {
         if (reply instanceof Reply.Failure failure) {
-            throw failure.retryOrStop(
+            throw failure.toRetryOrThrow(
                     node() + " answered " + command.name() + " with: " + failure.text(), advice(command, failure));
         }
         return reply;
     }
 
-    /** None if a discarded transaction gives NOPERM as its reason: the right that is missing may be that of another command. */
-    static String advice(CommandWords command, Reply.Failure failure) {
+    /**
+     * Advice for a NOPERM error. None if a discarded transaction gives NOPERM as its reason: the missing permission may be that of another
+     * command.
+     */
+    static String advice(RespCommand command, Reply.Failure failure) {
         if (!failure.text().startsWith("NOPERM")) {
             return "";
         }
         if (failure.text().matches("(?s).*access.* keys?\\b.*")) {
             return "; let its user access the keys of the data, and those of Lockstep with ~lockstep:*";
         }
-        String name = command.is(0, "CLIENT") && command.count() > 1 ? "CLIENT " + command.text(1) : command.name();
+        String name =
+                command.argEquals(0, "CLIENT") && command.argCount() > 1 ? "CLIENT " + command.text(1) : command.name();
         return "; grant its user the permission to call " + name;
     }
 
     /** Sends a command, and waits as {@link #await} does. */
-    public Reply ask(CommandWords command) throws RetryLaterException, InterruptedException {
+    public Reply call(RespCommand command) throws RetryLaterException, InterruptedException {
         return await(send(command), command);
     }
 
-    public Reply ask(String... words) throws RetryLaterException, InterruptedException {
-        return ask(CommandWords.of(words));
+    public Reply call(String... args) throws RetryLaterException, InterruptedException {
+        return call(RespCommand.of(args));
     }
 
     /** Sends a command and waits for its reply, which may be an error. */
-    public Reply askOrError(CommandWords command) throws RetryLaterException, InterruptedException {
+    public Reply callOrError(RespCommand command) throws RetryLaterException, InterruptedException {
         return awaitOrError(send(command), command);
     }
 
-    public Reply askOrError(String... words) throws RetryLaterException, InterruptedException {
-        return askOrError(CommandWords.of(words));
+    public Reply callOrError(String... args) throws RetryLaterException, InterruptedException {
+        return callOrError(RespCommand.of(args));
     }
 
     /** Sends commands, at least one, as a pipeline. All but the last go in one write. */
-    public CompletableFuture<List<Reply>> sendAll(List<CommandWords> commands) {
+    public CompletableFuture<List<Reply>> sendAll(List<RespCommand> commands) {
         List<Reply> replies = new ArrayList<>();
-        List<CommandWords> first = commands.subList(0, commands.size() - 1);
+        List<RespCommand> first = commands.subList(0, commands.size() - 1);
         if (!first.isEmpty()) {
             ByteBuf out = link.buffer(
-                    first.stream().mapToInt(CommandWords::encodedBytes).sum());
-            RespBytes collected = new RespBytes();
+                    first.stream().mapToInt(RespCommand::maxEncodedBytes).sum());
+            RespBuffer collected = new RespBuffer();
             first.forEach(command -> command.writeTo(collected, out));
-            collected.moveTo(out);
+            collected.drainTo(out);
             link.send(out, first.size(), replies::add);
         }
         // Only call() fails when the connection is lost; send() would stay silent.
@@ -151,9 +155,9 @@ public final class ServerConnection implements AutoCloseable {
      */
     public List<Reply> awaitAll(CompletableFuture<List<Reply>> replies)
             throws RetryLaterException, InterruptedException {
-        for (int idleChecks = 0; idleChecks < CHECKS; idleChecks = link.hasMoved() ? 0 : idleChecks + 1) {
+        for (int idleChecks = 0; idleChecks < PROGRESS_CHECKS; idleChecks = link.pollProgress() ? 0 : idleChecks + 1) {
             try {
-                return replies.get(timeout.toNanos() / CHECKS, TimeUnit.NANOSECONDS);
+                return replies.get(timeout.toNanos() / PROGRESS_CHECKS, TimeUnit.NANOSECONDS);
             } catch (TimeoutException e) {
                 // the loop checks whether bytes have moved meanwhile
             } catch (ExecutionException e) {
@@ -165,76 +169,76 @@ public final class ServerConnection implements AutoCloseable {
     }
 
     /** {@link #sendAll} and {@link #awaitAll}. */
-    public List<Reply> askAll(List<CommandWords> commands) throws RetryLaterException, InterruptedException {
+    public List<Reply> callAll(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
         return awaitAll(sendAll(commands));
     }
 
-    /** Asks several servers the same, in one round trip. It throws each error as {@link #await} does. */
-    public static List<Reply> askEach(List<ServerConnection> servers, CommandWords command)
+    /** Sends the same command to several servers, in one round trip. It throws each error as {@link #await} does. */
+    public static List<Reply> callEach(List<ServerConnection> servers, RespCommand command)
             throws RetryLaterException, InterruptedException {
-        return askEach(servers, place -> command);
+        return callEach(servers, index -> command);
     }
 
-    /** @param question gives the command for the server at a place of the list */
-    public static List<Reply> askEach(List<ServerConnection> servers, IntFunction<CommandWords> question)
+    /** @param commandFor gives the command for the server at an index of the list */
+    public static List<Reply> callEach(List<ServerConnection> servers, IntFunction<RespCommand> commandFor)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> sent = new ArrayList<>();
         for (int i = 0; i < servers.size(); i++) {
-            sent.add(servers.get(i).send(question.apply(i)));
+            sent.add(servers.get(i).send(commandFor.apply(i)));
         }
         List<Reply> replies = new ArrayList<>();
         for (int i = 0; i < servers.size(); i++) {
-            replies.add(servers.get(i).await(sent.get(i), question.apply(i)));
+            replies.add(servers.get(i).await(sent.get(i), commandFor.apply(i)));
         }
         return replies;
     }
 
     /** Runs commands in a database, in one round trip. It throws each error as {@link #await} does, unless that is tolerated. */
-    public List<Reply> askIn(int database, List<CommandWords> commands, Predicate<Reply.Failure> tolerated)
+    public List<Reply> callInDatabase(int database, List<RespCommand> commands, Predicate<Reply.Failure> tolerated)
             throws RetryLaterException, InterruptedException {
-        CommandWords select = CommandWords.select(database);
+        RespCommand select = RespCommand.select(database);
         CompletableFuture<Reply> selected = database == 0 ? null : send(select);
         List<CompletableFuture<Reply>> sent = commands.stream().map(this::send).toList();
         if (selected != null) {
-            send(CommandWords.select(0));
+            send(RespCommand.select(0));
             await(selected, select);
         }
         List<Reply> replies = new ArrayList<>();
         for (int i = 0; i < sent.size(); i++) {
             Reply reply = awaitOrError(sent.get(i), commands.get(i));
             boolean isTolerated = reply instanceof Reply.Failure failure && tolerated.test(failure);
-            replies.add(isTolerated ? reply : accepted(reply, commands.get(i)));
+            replies.add(isTolerated ? reply : requireSuccess(reply, commands.get(i)));
         }
         return replies;
     }
 
     /** Runs commands in one transaction, and returns their replies. It throws each error as {@link #await} does. */
-    public List<Reply> askInTransaction(CommandWords... commands) throws RetryLaterException, InterruptedException {
+    public List<Reply> callInTransaction(RespCommand... commands) throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> queued = new ArrayList<>();
         queued.add(send(MULTI));
-        for (CommandWords command : commands) {
+        for (RespCommand command : commands) {
             queued.add(send(command));
         }
-        List<Reply> replies = ask(EXEC).elements();
+        List<Reply> replies = call(EXEC).elements();
         for (CompletableFuture<Reply> each : queued) {
             await(each, EXEC);
         }
         for (int i = 0; i < replies.size(); i++) {
-            accepted(replies.get(i), commands[i]);
+            requireSuccess(replies.get(i), commands[i]);
         }
         return replies;
     }
 
-    /** Selects a database until {@link #leave}. If an exception comes in between, close the connection or call that too. */
-    public void enter(int database) throws RetryLaterException, InterruptedException {
+    /** Selects a database until {@link #resetDatabase}. If an exception comes in between, close the connection or call that too. */
+    public void selectDatabase(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
-            ask(CommandWords.select(database));
+            call(RespCommand.select(database));
         }
     }
 
-    public void leave(int database) throws RetryLaterException, InterruptedException {
+    public void resetDatabase(int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
-            ask(CommandWords.select(0));
+            call(RespCommand.select(0));
         }
     }
 
@@ -243,24 +247,25 @@ public final class ServerConnection implements AutoCloseable {
         return scan(database, cursor, PAGE_KEYS);
     }
 
-    /** As {@link #scan(int, String)}, for a scan of all keys: the farther the server, the more keys a page has. */
-    public ScanPage scanAll(int database, String cursor) throws RetryLaterException, InterruptedException {
-        return scan(database, cursor, distance().batch(PAGE_KEYS));
+    /** As {@link #scan(int, String)}, for a scan of all keys: the higher the latency, the more keys a page has. */
+    public ScanPage scanLargePage(int database, String cursor) throws RetryLaterException, InterruptedException {
+        return scan(database, cursor, roundTripTime().scaleBatchSize(PAGE_KEYS));
     }
 
     private ScanPage scan(int database, String cursor, int keys) throws RetryLaterException, InterruptedException {
-        CommandWords scan = ScanPage.command(cursor, keys, null);
-        return ScanPage.of(askIn(database, List.of(scan), error -> false).get(0), node());
+        RespCommand scan = ScanPage.command(cursor, keys, null);
+        return ScanPage.of(
+                callInDatabase(database, List.of(scan), error -> false).get(0), node());
     }
 
     /** The databases that have keys. */
     public List<Keyspace> keyspace() throws RetryLaterException, InterruptedException {
-        return Keyspace.of(ask("INFO", "keyspace").info());
+        return Keyspace.of(call("INFO", "keyspace").info());
     }
 
     /** The value of a setting; null if the server does not show it, as managed services do not. */
     public @Nullable String setting(String name) throws RetryLaterException, InterruptedException {
-        List<Reply> pair = askOrError("CONFIG", "GET", name).elements();
+        List<Reply> pair = callOrError("CONFIG", "GET", name).elements();
         return pair.size() == 2 ? pair.get(1).string() : null;
     }
 
@@ -273,7 +278,7 @@ public final class ServerConnection implements AutoCloseable {
                 config.put(name, value);
             }
         }
-        return ServerFacts.of(node(), askOrError("INFO"), config);
+        return ServerFacts.of(node(), callOrError("INFO"), config);
     }
 
     @Override

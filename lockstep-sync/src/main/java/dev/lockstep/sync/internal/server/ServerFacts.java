@@ -13,14 +13,14 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The facts that one server reports about itself. Immutable.
+ * The INFO, settings and permissions that one server reports. Immutable.
  *
- * @param config the settings that were asked for, without those that the server does not report
+ * @param config the requested settings, without those that the server does not report
  * @param indexes the names of its search indexes; null if its user may not list them
- * @param format in which it writes values; null if unknown
- * @param libraries how many libraries of functions it has
- * @param aheadMillis by how much its clock is ahead of this machine's, give or take the time that the question took
- * @param rights what its user may do
+ * @param format the RDB format in which it writes values; null if unknown
+ * @param libraryCount how many function libraries it has
+ * @param clockSkewMillis by how much its clock is ahead of this machine's, give or take one round trip
+ * @param permissions what its user may do
  */
 public record ServerFacts(
         NodeAddress address,
@@ -29,9 +29,9 @@ public record ServerFacts(
 
         @Nullable List<String> indexes,
         @Nullable RdbFormat format,
-        int libraries,
-        long aheadMillis,
-        Rights rights) {
+        int libraryCount,
+        long clockSkewMillis,
+        Permissions permissions) {
 
     /** INFO has one such line for each module. */
     private static final Pattern MODULE = Pattern.compile("(?m)^module:name=([^,\\r\\n]+)");
@@ -40,23 +40,19 @@ public record ServerFacts(
      * Which of the commands that a copy needs a user may call.
      *
      * @param user null if unknown
-     * @param keysLacking whether there are keys that it may not use
-     * @param lacking the commands that it may not call
+     * @param keysDenied whether there are keys that it may not use
+     * @param denied the commands that it may not call
      * @param absent those that the server does not have
      * @param unknown those that could not be checked without calling them
      */
-    public record Rights(
-            @Nullable String user,
-            boolean keysLacking,
-            List<String> lacking,
-            List<String> absent,
-            List<String> unknown) {
-        static final Rights NOT_ASKED = new Rights(null, false, List.of(), List.of(), List.of());
+    public record Permissions(
+            @Nullable String user, boolean keysDenied, List<String> denied, List<String> absent, List<String> unknown) {
+        static final Permissions NOT_CHECKED = new Permissions(null, false, List.of(), List.of(), List.of());
     }
 
     /** The facts in a reply to {@code INFO}; none if it is an error. */
     public static ServerFacts of(NodeAddress address, Reply reply, Map<String, String> config) {
-        return new ServerFacts(address, reply.info(), config, null, null, 0, 0, Rights.NOT_ASKED);
+        return new ServerFacts(address, reply.info(), config, null, null, 0, 0, Permissions.NOT_CHECKED);
     }
 
     public List<String> modules() {
@@ -95,7 +91,7 @@ public record ServerFacts(
     }
 
     /** How many keys each database has. */
-    public Map<Integer, Long> keys() {
+    public Map<Integer, Long> keysByDatabase() {
         Map<Integer, Long> keys = new TreeMap<>();
         Keyspace.of(info).forEach(line -> keys.put(line.database(), line.keys()));
         return keys;
@@ -103,7 +99,7 @@ public record ServerFacts(
 
     /** How many keys all its databases have. */
     public long keyCount() {
-        return Keyspace.keysIn(Keyspace.of(info));
+        return Keyspace.totalKeys(Keyspace.of(info));
     }
 
     /** Its product and version. */

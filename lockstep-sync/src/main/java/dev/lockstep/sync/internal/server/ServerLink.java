@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
@@ -37,22 +37,22 @@ public final class ServerLink {
      * requests; their sender knows which they were. */
 
     /** How long a string in a reply may be. Replies are small, except DUMP and values that a comparison reads. */
-    private static final int MAX_BULK = 1 << 30;
+    private static final int MAX_BULK_BYTES = 1 << 30;
 
     /** A longer write goes in pieces, because Netty reports progress only when a piece has left. */
-    private static final int PIECE = 256 << 10;
+    private static final int WRITE_CHUNK_BYTES = 256 << 10;
 
     /** Receives the events of a connection, on its event loop. */
     public interface Listener {
         /** The outgoing buffer has drained, after {@link #isWritable} was false. */
-        default void writable() {}
+        default void onWritable() {}
 
         /** The connection is closed. Called once. */
-        void lost(String why);
+        void onClosed(String reason);
     }
 
     /** Adds requests of its own to those that are sent, and takes their replies. Called on the event loop. */
-    public interface Envelope {
+    public interface RequestWrapper {
 
         /** What to send instead, how many replies it has, and their receiver. */
         record Wrapped(ByteBuf requests, int replies, Consumer<Reply> receiver) {}
@@ -63,30 +63,30 @@ public final class ServerLink {
 
     private final Channel channel;
     private final NodeAddress node;
-    private volatile ExpiryTimes expiries = ExpiryTimes.ABSOLUTE;
+    private volatile ExpiryQuery expiryQuery = ExpiryQuery.ABSOLUTE;
     private final Listener listener;
     private final EventLoop loop;
-    private final RoundTrips roundTrips;
-    private final StreamPace pace;
+    private final RoundTripEstimator roundTrips;
+    private final ReadPacer pacer;
 
     // Confined to the event loop.
-    private final ReplyDecoder decoder = new ReplyDecoder(MAX_BULK);
+    private final ReplyDecoder decoder = new ReplyDecoder(MAX_BULK_BYTES);
     private final ArrayDeque<Expected> expected = new ArrayDeque<>();
     /** The futures of {@link #call} that wait for their replies. */
     private final ArrayDeque<CompletableFuture<Reply>> pending = new ArrayDeque<>();
 
     private @Nullable Runnable onReady;
-    private @Nullable Consumer<ByteBuf> raw;
+    private @Nullable Consumer<ByteBuf> rawReceiver;
     private @Nullable String closeReason;
-    private @Nullable Envelope envelope;
+    private @Nullable RequestWrapper wrapper;
     private boolean isPaced;
-    private long pieceBytes;
+    private long currentReadBytes;
     private boolean wasUsed;
     private boolean endsWithinRequest;
     private boolean isInTransaction;
 
     private volatile boolean lost;
-    private volatile boolean endedAnswered;
+    private volatile boolean closedWithNothingPending;
     private final AtomicBoolean bytesMoved = new AtomicBoolean();
 
     /** Outstanding replies, and their receiver. */
@@ -94,17 +94,17 @@ public final class ServerLink {
         final Consumer<Reply> receiver;
         int missing;
         /** Receives all further bytes once this entry is first in the queue; null if replies are expected. */
-        final @Nullable Consumer<ByteBuf> raw;
+        final @Nullable Consumer<ByteBuf> rawReceiver;
 
-        Expected(Consumer<Reply> receiver, int missing, @Nullable Consumer<ByteBuf> raw) {
+        Expected(Consumer<Reply> receiver, int missing, @Nullable Consumer<ByteBuf> rawReceiver) {
             this.receiver = receiver;
             this.missing = missing;
-            this.raw = raw;
+            this.rawReceiver = rawReceiver;
         }
     }
 
-    ServerLink(Channel channel, NodeAddress node, Listener listener, RoundTrips roundTrips, StreamPace pace) {
-        this.pace = pace;
+    ServerLink(Channel channel, NodeAddress node, Listener listener, RoundTripEstimator roundTrips, ReadPacer pacer) {
+        this.pacer = pacer;
         this.roundTrips = roundTrips;
         this.channel = channel;
         this.node = node;
@@ -116,20 +116,20 @@ public final class ServerLink {
         return node;
     }
 
-    public Distance distance() {
-        return roundTrips.distance();
+    public RoundTripTime roundTripTime() {
+        return roundTrips.estimate();
     }
 
-    /** How the server reports expiry times; as Redis 7.0 does unless {@link #useExpiries} was called. */
-    ExpiryTimes expiries() {
-        return expiries;
+    /** How the server reports expiry times; as Redis 7.0 does unless {@link #setExpiryQuery} was called. */
+    ExpiryQuery expiryQuery() {
+        return expiryQuery;
     }
 
-    public void useExpiries(ExpiryTimes how) {
-        expiries = how;
+    public void setExpiryQuery(ExpiryQuery query) {
+        expiryQuery = query;
     }
 
-    /** Whether the outgoing buffer has room. If not, {@link Listener#writable} is called when it has. */
+    /** Whether the outgoing buffer has room. If not, {@link Listener#onWritable} is called when it has. */
     public boolean isWritable() {
         return channel.isWritable();
     }
@@ -139,17 +139,17 @@ public final class ServerLink {
     }
 
     /** Whether the connection is closed, and the server had answered all requests. */
-    public boolean hasEndedAnswered() {
-        return endedAnswered;
+    public boolean isClosedWithNothingPending() {
+        return closedWithNothingPending;
     }
 
     /** @param next for the requests that are sent from now on, none of which may be {@link #stream}; null for none */
-    public void useEnvelope(@Nullable Envelope next) {
-        run(() -> envelope = next);
+    public void setRequestWrapper(@Nullable RequestWrapper next) {
+        runOnLoop(() -> wrapper = next);
     }
 
     /** Whether bytes have arrived, or a piece of a long write has left, since the last call. */
-    public boolean hasMoved() {
+    public boolean pollProgress() {
         return bytesMoved.getAndSet(false);
     }
 
@@ -159,28 +159,28 @@ public final class ServerLink {
     }
 
     /** Sends one command. The future completes on the event loop with the reply, which may be an error, or fails with the loss. */
-    public CompletableFuture<Reply> call(CommandWords command) {
+    public CompletableFuture<Reply> call(RespCommand command) {
         CompletableFuture<Reply> result = new CompletableFuture<>();
-        run(() -> {
+        runOnLoop(() -> {
             if (lost) {
-                result.completeExceptionally(unanswered());
+                result.completeExceptionally(noReplyError());
             } else {
                 pending.add(result);
-                ask(command, reply -> {
+                sendCommand(command, reply -> {
                     pending.remove();
                     result.complete(reply);
                 });
             }
         });
         if (loop.isShuttingDown()) {
-            result.completeExceptionally(unanswered());
+            result.completeExceptionally(noReplyError());
         }
         return result;
     }
 
     /** As {@link #call}; after the loss the receiver is not called any more. */
-    public void ask(CommandWords command, Consumer<Reply> receiver) {
-        if (command.is(0, "MULTI")) {
+    public void sendCommand(RespCommand command, Consumer<Reply> receiver) {
+        if (command.argEquals(0, "MULTI")) {
             send(encoded(command), 1, reply -> {
                 isInTransaction = true;
                 receiver.accept(reply);
@@ -192,15 +192,15 @@ public final class ServerLink {
 
     /** From now on it sends PING when it is idle, so that a server's {@code timeout} does not close it. */
     public void keepAlive() {
-        run(() -> {
+        runOnLoop(() -> {
             Future<?> pings = loop.scheduleWithFixedDelay(this::pingIfIdle, 1, 1, TimeUnit.SECONDS);
             channel.closeFuture().addListener(closed -> pings.cancel(false));
         });
     }
 
     private void pingIfIdle() {
-        if (!wasUsed && !isInTransaction && !endsWithinRequest && expected.isEmpty() && raw == null) {
-            ask(CommandWords.of("PING"), reply -> {});
+        if (!wasUsed && !isInTransaction && !endsWithinRequest && expected.isEmpty() && rawReceiver == null) {
+            sendCommand(RespCommand.of("PING"), reply -> {});
         }
         wasUsed = false;
     }
@@ -219,36 +219,39 @@ public final class ServerLink {
      * Sends a command such as PSYNC. Once all earlier requests are answered, {@code receiver} gets all input, on the event loop.
      * Each buffer is released when the receiver returns. Commands can still be sent, but get no replies.
      */
-    public void stream(CommandWords command, Consumer<ByteBuf> receiver) {
+    public void stream(RespCommand command, Consumer<ByteBuf> receiver) {
         write(encoded(command), new Expected(reply -> {}, 1, receiver));
     }
 
-    /** As {@link #stream(CommandWords, Consumer)} without a command, for a caller that decodes all further replies itself. */
+    /** As {@link #stream(RespCommand, Consumer)} without a command, for a caller that decodes all further replies itself. */
     public void stream(Consumer<ByteBuf> receiver) {
         write(Unpooled.EMPTY_BUFFER, new Expected(reply -> {}, 1, receiver));
     }
 
-    /** From now on the input may rest for a few milliseconds, together with the other paced links of its opener. */
-    public void pace() {
-        run(() -> isPaced = true);
+    /**
+     * From now on reading may pause for a few milliseconds, together with the other paced links of its opener, so that each read brings
+     * more data.
+     */
+    public void enablePacing() {
+        runOnLoop(() -> isPaced = true);
     }
 
-    private void restIfDue() {
-        long nanos = isPaced && pieceBytes > 0 ? pace.restAfter(pieceBytes) : 0;
-        pieceBytes = 0;
+    private void pauseReadsIfDue() {
+        long nanos = isPaced && currentReadBytes > 0 ? pacer.pauseNanosAfter(currentReadBytes) : 0;
+        currentReadBytes = 0;
         if (nanos > 0 && !lost) {
             channel.config().setAutoRead(false);
             loop.schedule(() -> channel.config().setAutoRead(true), nanos, TimeUnit.NANOSECONDS);
         }
     }
 
-    /** Closes the connection, which also calls {@link Listener#lost}. */
+    /** Closes the connection, which also calls {@link Listener#onClosed}. */
     public void close() {
         channel.close();
     }
 
     /** Runs an action on the event loop, at once if called there. Drops it if the loop has been shut down. */
-    void run(Runnable action) {
+    void runOnLoop(Runnable action) {
         if (loop.inEventLoop()) {
             action.run();
             return;
@@ -260,7 +263,7 @@ public final class ServerLink {
         }
     }
 
-    private ByteBuf encoded(CommandWords command) {
+    private ByteBuf encoded(RespCommand command) {
         ByteBuf request = buffer(128);
         command.writeTo(request);
         return request;
@@ -286,8 +289,8 @@ public final class ServerLink {
         }
         wasUsed = true;
         endsWithinRequest = replies == null;
-        if (envelope != null) {
-            Envelope.Wrapped wrapped = envelope.wrap(requests, replies == null ? reply -> {} : replies.receiver);
+        if (wrapper != null) {
+            RequestWrapper.Wrapped wrapped = wrapper.wrap(requests, replies == null ? reply -> {} : replies.receiver);
             flush(
                     wrapped.requests(),
                     wrapped.replies() == 0 ? null : new Expected(wrapped.receiver(), wrapped.replies(), null));
@@ -299,12 +302,12 @@ public final class ServerLink {
     private void flush(ByteBuf requests, @Nullable Expected replies) {
         if (replies != null) {
             if (expected.isEmpty()) {
-                roundTrips.sent();
+                roundTrips.onSent();
             }
             expected.add(replies);
         }
-        while (requests.readableBytes() > PIECE) {
-            channel.write(requests.readRetainedSlice(PIECE)).addListener(left -> bytesMoved.set(true));
+        while (requests.readableBytes() > WRITE_CHUNK_BYTES) {
+            channel.write(requests.readRetainedSlice(WRITE_CHUNK_BYTES)).addListener(left -> bytesMoved.set(true));
         }
         channel.writeAndFlush(requests);
     }
@@ -322,27 +325,27 @@ public final class ServerLink {
         }
     }
 
-    private void received(ByteBuf bytes) {
+    private void onBytes(ByteBuf bytes) {
         bytesMoved.set(true);
-        pieceBytes += bytes.readableBytes();
+        currentReadBytes += bytes.readableBytes();
         try {
             while (bytes.isReadable() && !lost) {
-                if (raw != null) {
-                    raw.accept(bytes);
+                if (rawReceiver != null) {
+                    rawReceiver.accept(bytes);
                     bytes.skipBytes(bytes.readableBytes());
-                } else if (!reply(bytes)) {
+                } else if (!dispatchReply(bytes)) {
                     return;
                 }
             }
         } catch (RuntimeException e) {
-            broken(e.getMessage() == null ? e.toString() : e.getMessage());
+            abort(e.getMessage() == null ? e.toString() : e.getMessage());
         }
     }
 
-    private boolean reply(ByteBuf bytes) {
+    private boolean dispatchReply(ByteBuf bytes) {
         Expected first = expected.peek();
-        if (first != null && first.raw != null) {
-            raw = first.raw;
+        if (first != null && first.rawReceiver != null) {
+            rawReceiver = first.rawReceiver;
             return true;
         }
         Reply reply = decoder.next(bytes);
@@ -350,10 +353,10 @@ public final class ServerLink {
             return false;
         }
         if (first == null) {
-            broken("it sent a reply without a request");
+            abort("it sent a reply without a request");
             return false;
         }
-        roundTrips.answered();
+        roundTrips.onReply();
         if (--first.missing == 0) {
             expected.remove();
         }
@@ -363,32 +366,32 @@ public final class ServerLink {
     }
 
     /** Closes the connection, and keeps the reason for the listener. */
-    public void broken(String why) {
+    public void abort(String reason) {
         if (closeReason == null) {
-            closeReason = why;
+            closeReason = reason;
         }
         channel.close();
     }
 
-    private void closed() {
+    private void onChannelClosed() {
         if (lost) {
             return;
         }
         lost = true;
-        endedAnswered = expected.isEmpty();
+        closedWithNothingPending = expected.isEmpty();
         expected.clear();
         CompletableFuture<Reply> call;
         while ((call = pending.poll()) != null) {
-            call.completeExceptionally(unanswered());
+            call.completeExceptionally(noReplyError());
         }
-        listener.lost(reason());
+        listener.onClosed(reason());
     }
 
     private String reason() {
         return closeReason == null ? "the connection was closed" : closeReason;
     }
 
-    private OperatorNeededException unanswered() {
+    private OperatorNeededException noReplyError() {
         return new OperatorNeededException("No answer from " + node + ": " + reason());
     }
 
@@ -411,7 +414,7 @@ public final class ServerLink {
                 if (handshake.isSuccess()) {
                     runOnReady();
                 } else {
-                    broken("TLS failed: " + RetryLaterException.causes(handshake.cause()));
+                    abort("TLS failed: " + RetryLaterException.describeCauses(handshake.cause()));
                 }
             }
         }
@@ -419,7 +422,7 @@ public final class ServerLink {
         @Override
         public void channelRead(ChannelHandlerContext context, Object message) {
             try {
-                received((ByteBuf) message);
+                onBytes((ByteBuf) message);
             } finally {
                 ReferenceCountUtil.release(message);
             }
@@ -427,24 +430,24 @@ public final class ServerLink {
 
         @Override
         public void channelReadComplete(ChannelHandlerContext context) {
-            restIfDue();
+            pauseReadsIfDue();
         }
 
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext context) {
             if (channel.isWritable()) {
-                listener.writable();
+                listener.onWritable();
             }
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            broken(RetryLaterException.causes(cause));
+            abort(RetryLaterException.describeCauses(cause));
         }
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            closed();
+            onChannelClosed();
         }
     }
 }

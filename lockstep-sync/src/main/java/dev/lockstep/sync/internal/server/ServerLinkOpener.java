@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
@@ -40,7 +40,7 @@ public final class ServerLinkOpener {
     private static final int READ_BYTES = 1 << 20;
 
     private final Deployment deployment;
-    private final StreamPace pace = new StreamPace(System::nanoTime);
+    private final ReadPacer pacer = new ReadPacer(System::nanoTime);
 
     public ServerLinkOpener(Deployment deployment) {
         this.deployment = deployment;
@@ -70,7 +70,7 @@ public final class ServerLinkOpener {
             return builder.build();
         } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
             throw new OperatorNeededException(
-                    "The certificates or the key for TLS cannot be used: " + RetryLaterException.causes(e), e);
+                    "The certificates or the key for TLS cannot be used: " + RetryLaterException.describeCauses(e), e);
         }
     }
 
@@ -84,13 +84,13 @@ public final class ServerLinkOpener {
      */
     public CompletableFuture<ServerLink> open(
             EventLoopGroup loops, NodeAddress node, String name, ServerLink.Listener listener) {
-        long millis = deployment.connectTimeout().toMillis();
+        long timeoutMillis = deployment.connectTimeout().toMillis();
         Attempt attempt = new Attempt(node, listener);
         SslContext ssl = ssl();
         new Bootstrap()
                 .group(loops)
                 .channel(NioSocketChannel.class)
-                .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) Math.min(millis, Integer.MAX_VALUE))
+                .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) Math.min(timeoutMillis, Integer.MAX_VALUE))
                 .option(ChannelOption.TCP_NODELAY, true)
                 .option(ChannelOption.SO_KEEPALIVE, true)
                 .option(ChannelOption.WRITE_BUFFER_WATER_MARK, new WriteBufferWaterMark(LOW_WATER, HIGH_WATER))
@@ -100,22 +100,25 @@ public final class ServerLinkOpener {
                     protected void initChannel(Channel channel) {
                         if (ssl != null) {
                             SslHandler handler = ssl.newHandler(channel.alloc(), node.host(), node.port());
-                            handler.setHandshakeTimeoutMillis(millis);
+                            handler.setHandshakeTimeoutMillis(timeoutMillis);
                             channel.pipeline().addLast(handler);
                         }
                         ServerLink link =
-                                new ServerLink(channel, node, attempt, new RoundTrips(System::nanoTime), pace);
+                                new ServerLink(channel, node, attempt, new RoundTripEstimator(System::nanoTime), pacer);
                         channel.pipeline().addLast(link.handler());
                         channel.eventLoop()
-                                .schedule(() -> attempt.timeOut(link, millis), millis, TimeUnit.MILLISECONDS);
+                                .schedule(
+                                        () -> attempt.timeOut(link, timeoutMillis),
+                                        timeoutMillis,
+                                        TimeUnit.MILLISECONDS);
                         link.whenReady(() -> logIn(link, name, attempt));
                     }
                 })
                 .connect(node.host(), node.port())
                 .addListener(connected -> {
                     if (!connected.isSuccess()) {
-                        attempt.failed(
-                                "no connection to " + node + ": " + RetryLaterException.causes(connected.cause()));
+                        attempt.fail("no connection to " + node + ": "
+                                + RetryLaterException.describeCauses(connected.cause()));
                     }
                 });
         return attempt.result;
@@ -125,9 +128,9 @@ public final class ServerLinkOpener {
     private void logIn(ServerLink link, String name, Attempt attempt) {
         var unused = deployment.resolveCredentials().whenComplete((credentials, failure) -> {
             if (failure != null) {
-                attempt.refused(link, RetryLaterException.causes(failure));
+                attempt.failAndClose(link, RetryLaterException.describeCauses(failure));
             } else {
-                link.run(() -> logIn(link, name, attempt, credentials));
+                link.runOnLoop(() -> logIn(link, name, attempt, credentials));
             }
         });
     }
@@ -141,14 +144,15 @@ public final class ServerLinkOpener {
         String password = String.valueOf(credentials.getPassword());
         Consumer<Reply> authenticated = reply -> {
             if (reply instanceof Reply.Failure failure) {
-                attempt.refused(link, "it refuses user '" + user + "'", failure);
+                attempt.failAndClose(link, "it refuses user '" + user + "'", failure);
             } else {
                 setName(link, name, attempt);
             }
         };
-        link.ask(CommandWords.of("AUTH", user, password), reply -> {
+        link.sendCommand(RespCommand.of("AUTH", user, password), reply -> {
             if (user.equals("default") && reply instanceof Reply.Failure failure && failure.is(ErrorCode.OTHER)) {
-                link.ask(CommandWords.of("AUTH", password), authenticated); // Redis 5 and some proxies know no users
+                link.sendCommand(
+                        RespCommand.of("AUTH", password), authenticated); // Redis 5 and some proxies know no users
             } else {
                 authenticated.accept(reply);
             }
@@ -159,23 +163,23 @@ public final class ServerLinkOpener {
         Consumer<Reply> named = reply -> {
             // A user without the right to name its connections may still use them. Only NOAUTH ends the attempt.
             if (reply instanceof Reply.Failure failure && failure.is(ErrorCode.NOAUTH)) {
-                attempt.refused(link, "it asks for a password, and none is given", failure);
+                attempt.failAndClose(link, "it asks for a password, and none is given", failure);
             } else {
                 attempt.succeed(link);
             }
         };
-        link.ask(CommandWords.of("CLIENT", "SETNAME", name), named);
+        link.sendCommand(RespCommand.of("CLIENT", "SETNAME", name), named);
     }
 
     /** One attempt to connect. A loss of the connection fails the attempt until it has succeeded. Confined to one event loop. */
     private static final class Attempt implements ServerLink.Listener {
         final CompletableFuture<ServerLink> result = new CompletableFuture<>();
         private final NodeAddress node;
-        private final ServerLink.Listener next;
+        private final ServerLink.Listener delegate;
 
-        Attempt(NodeAddress node, ServerLink.Listener next) {
+        Attempt(NodeAddress node, ServerLink.Listener delegate) {
             this.node = node;
-            this.next = next;
+            this.delegate = delegate;
         }
 
         void succeed(ServerLink link) {
@@ -184,39 +188,39 @@ public final class ServerLinkOpener {
             }
         }
 
-        void timeOut(ServerLink link, long millis) {
+        void timeOut(ServerLink link, long timeoutMillis) {
             if (!result.isDone()) {
-                refused(link, "no answer within " + millis + " ms (connectTimeout)");
+                failAndClose(link, "no answer within " + timeoutMillis + " ms (connectTimeout)");
             }
         }
 
-        void refused(ServerLink link, String why) {
-            failed("no use of " + node + ": " + why);
+        void failAndClose(ServerLink link, String reason) {
+            fail("no use of " + node + ": " + reason);
             link.close();
         }
 
-        void refused(ServerLink link, String what, Reply.Failure error) {
+        void failAndClose(ServerLink link, String context, Reply.Failure error) {
             result.completeExceptionally(
-                    new ErrorReplyException("no use of " + node + ": " + what + ": " + error.text(), error.text()));
+                    new ErrorReplyException("no use of " + node + ": " + context + ": " + error.text(), error.text()));
             link.close();
         }
 
-        void failed(String why) {
-            result.completeExceptionally(new OperatorNeededException(why));
+        void fail(String reason) {
+            result.completeExceptionally(new OperatorNeededException(reason));
         }
 
         @Override
-        public void writable() {
+        public void onWritable() {
             if (succeeded()) {
-                next.writable();
+                delegate.onWritable();
             }
         }
 
         @Override
-        public void lost(String why) {
-            failed("no use of " + node + ": " + why);
+        public void onClosed(String reason) {
+            fail("no use of " + node + ": " + reason);
             if (succeeded()) {
-                next.lost(why);
+                delegate.onClosed(reason);
             }
         }
 

@@ -39,17 +39,17 @@ public final class ShardNodes {
      * What changes if the shard's primary is replaced: its replication ID, or its run ID if a service hides that. Empty if it has no
      * primary.
      */
-    public static String lineage(Shard shard) {
+    public static String primaryIdentity(Shard shard) {
         Node primary = shard.primary();
         Position position = position(shard);
         return position != null ? position.history() : primary == null ? "" : String.valueOf(primary.runId());
     }
 
-    /** The node to replicate from, among the chosen ones: a replica that is in step, else the primary; none if none answers. */
+    /** The node to replicate from, among the chosen ones: a replica whose link is up, otherwise the primary; none if none answers. */
     static Optional<NodeAddress> nodeToReplicate(Shard shard, Predicate<NodeAddress> chosen) {
-        Stream<Node> inStep = shard.replicas().stream()
+        Stream<Node> connectedReplicas = shard.replicas().stream()
                 .filter(node -> node.info() != null && node.info().linkUp());
-        return Stream.concat(inStep, Stream.ofNullable(shard.primary()))
+        return Stream.concat(connectedReplicas, Stream.ofNullable(shard.primary()))
                 .filter(Node::reachable)
                 .map(Node::address)
                 .filter(chosen)
@@ -70,8 +70,8 @@ public final class ShardNodes {
                         && node.info().role() == Role.PRIMARY);
     }
 
-    /** The history of a shard's primary, and the one that it continues. */
-    public static Set<String> histories(Shard shard) {
+    /** The current and the previous replication ID of a shard's primary. */
+    public static Set<String> replicationIds(Shard shard) {
         Node primary = shard.primary();
         ReplicationInfo info = primary == null ? null : primary.info();
         if (info == null) {

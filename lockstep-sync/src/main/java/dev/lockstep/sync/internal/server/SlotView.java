@@ -12,15 +12,15 @@ import java.util.Map;
  *
  * @param id the primary's node id; empty if the node is a replica
  * @param owned the slots that it serves
- * @param leaving its migrating slots, each with the id of the destination
- * @param arriving its importing slots, each with the id of the origin
+ * @param migrating its migrating slots, each with the id of the destination
+ * @param importing its importing slots, each with the id of the origin
  * @param others the slots of the other nodes by their ids, as far as this one knows
  */
 public record SlotView(
         String id,
         BitSet owned,
-        Map<Integer, String> leaving,
-        Map<Integer, String> arriving,
+        Map<Integer, String> migrating,
+        Map<Integer, String> importing,
         Map<String, BitSet> others) {
 
     /**
@@ -56,16 +56,16 @@ public record SlotView(
         }
     }
 
-    /** The same view, as if this primary had only those of its slots that are among these. */
-    public SlotView within(BitSet share) {
+    /** This view, with the primary's own slots limited to the given ones. */
+    public SlotView restrictedTo(BitSet slots) {
         BitSet both = (BitSet) owned.clone();
-        both.and(share);
-        return new SlotView(id, both, within(share, leaving), within(share, arriving), others);
+        both.and(slots);
+        return new SlotView(id, both, restrictedTo(slots, migrating), restrictedTo(slots, importing), others);
     }
 
-    private static Map<Integer, String> within(BitSet share, Map<Integer, String> moves) {
+    private static Map<Integer, String> restrictedTo(BitSet slots, Map<Integer, String> moves) {
         Map<Integer, String> kept = new HashMap<>(moves);
-        kept.keySet().removeIf(slot -> !share.get(slot));
+        kept.keySet().removeIf(slot -> !slots.get(slot));
         return kept;
     }
 
@@ -74,30 +74,30 @@ public record SlotView(
     }
 
     /** The slots that it owns or imports. */
-    public BitSet taken() {
-        BitSet taken = (BitSet) owned.clone();
-        arriving.keySet().forEach(taken::set);
-        return taken;
+    public BitSet ownedOrImporting() {
+        BitSet ownedOrImporting = (BitSet) owned.clone();
+        importing.keySet().forEach(ownedOrImporting::set);
+        return ownedOrImporting;
     }
 
     /** Whether no slot is migrating or importing. */
-    public boolean isAtRest() {
-        return leaving.isEmpty() && arriving.isEmpty();
+    public boolean isStable() {
+        return migrating.isEmpty() && importing.isEmpty();
     }
 
     /** Whether it owns or imports a slot. */
-    public boolean takes(int slot) {
-        return owned.get(slot) || arriving.containsKey(slot);
+    public boolean ownsOrImports(int slot) {
+        return owned.get(slot) || importing.containsKey(slot);
     }
 
     /** Whether it has given a slot to that node, or is migrating it there. */
-    public boolean gives(int slot, String to) {
-        return to.equals(leaving.get(slot)) || hasGiven(slot, to);
+    public boolean migratesOrMigratedTo(int slot, String nodeId) {
+        return nodeId.equals(migrating.get(slot)) || hasMigratedTo(slot, nodeId);
     }
 
     /** Whether it has given a slot to that node, and will not write to it again. */
-    public boolean hasGiven(int slot, String to) {
-        BitSet theirSlots = others.get(to);
-        return !owned.get(slot) && !leaving.containsKey(slot) && theirSlots != null && theirSlots.get(slot);
+    public boolean hasMigratedTo(int slot, String nodeId) {
+        BitSet theirSlots = others.get(nodeId);
+        return !owned.get(slot) && !migrating.containsKey(slot) && theirSlots != null && theirSlots.get(slot);
     }
 }

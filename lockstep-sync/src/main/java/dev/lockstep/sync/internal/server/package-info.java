@@ -1,8 +1,8 @@
 /**
- * The only way to a server. A {@link dev.lockstep.sync.internal.server.ServerAccess} knows a deployment, and opens connections to its
- * nodes.
+ * Connections to Redis servers, for all other packages. A {@link dev.lockstep.sync.internal.server.ServerAccess} tracks a deployment's
+ * topology, and opens connections to its nodes.
  *
- * <p>Does not know whether the server belongs to the source or to the target.
+ * <p>Does not know whether a server belongs to the source or to the target.
  */
 @NullMarked
 package dev.lockstep.sync.internal.server;

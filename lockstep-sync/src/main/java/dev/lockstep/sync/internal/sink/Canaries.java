@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -12,7 +12,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Markers across the target that vanish if it loses the data of a source shard. Confined to one thread. */
+/**
+ * Detects data loss in the target through canaries: hash fields, spread over its slots, that are written once per full copy of a source
+ * shard and vanish with the data. Confined to one thread.
+ */
 public final class Canaries {
     /* A flush of the target removes the canaries with everything else, and so does a server that restarts without its
      * data. The checkpoints do not show such a loss: a slot without one looks like a slot that had no writes, and the
@@ -26,37 +29,38 @@ public final class Canaries {
      * A service that hides its replication ID may also keep the connections open through a failover. Later transactions then move
      * the checkpoints past the writes that were lost. So there a canary holds only for the server that it was written to. */
 
-    static final int EVERY = 64;
-    private static final String LOST = "the target was emptied, or a server of it has come back without its data";
+    static final int SLOT_STRIDE = 64;
+    private static final String DATA_LOST_MESSAGE =
+            "the target was emptied, or a server of it has come back without its data";
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final TargetNodes primaries;
     private final ShardRecord record;
     private final String field;
-    private final String value;
+    private final String expectedValue;
     private final int[] slots;
-    private @Nullable CompletableFuture<List<Reply>> asked;
-    private long askedAt;
+    private @Nullable CompletableFuture<List<Reply>> pendingPoll;
+    private long lastPollNanos;
 
     public Canaries(TargetNodes primaries, ShardRecord record) {
         this.primaries = primaries;
         this.record = record;
-        this.field = TargetStore.field(record.shardNumber()) + ":sign";
-        this.value = valueNow();
-        this.slots = IntStream.range(0, primaries.isSharded() ? KeySlot.COUNT / EVERY : 1)
-                .map(canary -> canary * EVERY)
+        this.field = TargetStore.checkpointField(record.shardNumber()) + ":sign";
+        this.expectedValue = computeValue();
+        this.slots = IntStream.range(0, primaries.isSharded() ? KeySlot.COUNT / SLOT_STRIDE : 1)
+                .map(canary -> canary * SLOT_STRIDE)
                 .toArray();
     }
 
-    private String valueNow() {
-        return record.copyId() + primaries.runIdsWithoutHistory();
+    private String computeValue() {
+        return record.copyId() + primaries.runIdsWithoutReplicationId();
     }
 
     public void write() throws RetryLaterException, InterruptedException {
-        await(send("HSET", field, value));
+        await(send("HSET", field, expectedValue));
     }
 
-    /** Writes the latest record beside each canary. */
+    /** Writes the shard's latest progress record beside each canary. */
     void writeRecord(ShardRecord latest) throws RetryLaterException, InterruptedException {
         await(send("HSET", recordField(), latest.toString()));
     }
@@ -79,27 +83,27 @@ public final class Canaries {
         for (Reply reply : await(storedRecords)) {
             String text = reply.string();
             if (text == null) {
-                throw new DivergenceException(LOST);
+                throw new DivergenceException(DATA_LOST_MESSAGE);
             }
-            earliest = ShardRecord.parse(record.shardNumber(), text, primaries.own())
+            earliest = ShardRecord.parse(record.shardNumber(), text, primaries.metadataKeys())
                     .earliestWith(earliest);
         }
         return earliest;
     }
 
     /** Checks once a second, without waiting, and throws {@link DivergenceException} if a canary was missing. */
-    void poll(long now) {
-        CompletableFuture<List<Reply>> replies = asked;
-        if (replies == null && now - askedAt >= POLL_NANOS) {
-            if (!value.equals(valueNow())) {
+    void poll(long nowNanos) {
+        CompletableFuture<List<Reply>> replies = pendingPoll;
+        if (replies == null && nowNanos - lastPollNanos >= POLL_NANOS) {
+            if (!expectedValue.equals(computeValue())) {
                 throw new DivergenceException(
                         "the target has another server now, and does not show which writes that has");
             }
-            askedAt = now;
-            asked = send("HGET", field);
+            lastPollNanos = nowNanos;
+            pendingPoll = send("HGET", field);
         } else if (replies != null && replies.isDone()) {
             requireAll(replies.isCompletedExceptionally() ? List.of() : replies.join());
-            asked = null;
+            pendingPoll = null;
         }
     }
 
@@ -108,8 +112,8 @@ public final class Canaries {
         words[0] = command;
         System.arraycopy(arguments, 0, words, 2, arguments.length);
         return primaries.sendToSlots(slots, slot -> {
-            words[1] = primaries.own().checkpoints(slot);
-            return CommandWords.of(words);
+            words[1] = primaries.metadataKeys().checkpointKey(slot);
+            return RespCommand.of(words);
         });
     }
 
@@ -123,9 +127,9 @@ public final class Canaries {
             if (reply instanceof Reply.Failure) {
                 continue;
             }
-            byte[] found = reply.bytes();
-            if (found == null || !value.equals(new String(found, StandardCharsets.US_ASCII))) {
-                throw new DivergenceException(LOST);
+            byte[] actual = reply.bytes();
+            if (actual == null || !expectedValue.equals(new String(actual, StandardCharsets.US_ASCII))) {
+                throw new DivergenceException(DATA_LOST_MESSAGE);
             }
         }
     }

@@ -1,17 +1,17 @@
 package dev.lockstep.sync.internal.sink;
 
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.Resp;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.TargetShape;
+import dev.lockstep.sync.internal.command.TargetCapabilities;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.HashKey;
-import dev.lockstep.sync.internal.key.KeyHashes;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.KeyHashSet;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.key.SipHash;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.KeySlot;
 import java.security.SecureRandom;
@@ -24,27 +24,30 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** What the copies of all source shards into one target share. Thread-safe. */
+/**
+ * The state that all source shards of one copy share: the options, the access to the target, its lease, the memory budget and the clocks.
+ * Thread-safe.
+ */
 public final class CopyContext {
 
     private final ServerAccess target;
-    private final Ownership ownership;
+    private final TargetLease lease;
     private final Fence fence;
     private final Duration timeout;
-    private final LongSupplier clock;
-    private final LongSupplier wallClock;
-    private final Libraries libraries = new Libraries();
-    private final TouchedKeys touched = new TouchedKeys();
-    private final KeysToCopyAgain copyAgain = new KeysToCopyAgain();
-    private final StuckKeys stuckKeys = new StuckKeys();
-    private final PendingWipe wipe = new PendingWipe();
-    private final FormerKeys formerKeys = new FormerKeys();
+    private final LongSupplier nanoClock;
+    private final LongSupplier wallClockMillis;
+    private final FunctionLibraries libraries = new FunctionLibraries();
+    private final KeyChangeNotifier changedKeys = new KeyChangeNotifier();
+    private final RepairRequests repairRequests = new RepairRequests();
+    private final LargeKeyFailures stuckKeys = new LargeKeyFailures();
+    private final PendingWipe pendingWipe = new PendingWipe();
+    private final PreexistingKeys preexistingKeys = new PreexistingKeys();
     private final MemoryBudget memory = new MemoryBudget(Runtime.getRuntime().maxMemory());
     private final AtomicReferenceArray<byte @Nullable []> checkpointKeys = new AtomicReferenceArray<>(KeySlot.COUNT);
     private final CopyOptions options;
     private final Throttle throttle;
-    private final Consumer<String> leftOut;
-    private final Set<Integer> liveOnce = ConcurrentHashMap.newKeySet();
+    private final Consumer<String> warnings;
+    private final Set<Integer> shardsEverLive = ConcurrentHashMap.newKeySet();
     private final SecureRandom random = new SecureRandom();
 
     /** For hashes that are compared only within one run. */
@@ -55,34 +58,34 @@ public final class CopyContext {
 
     /**
      * @param source names the source in the target's list of copies, without secrets
-     * @param leftOut receives a warning for each thing that cannot be copied
-     * @param clock monotonic nanoseconds
-     * @param wallClock milliseconds since 1970
+     * @param warnings receives a warning for each thing that cannot be copied
+     * @param nanoClock monotonic nanoseconds
+     * @param wallClockMillis milliseconds since 1970
      */
     public CopyContext(
             ServerAccess target,
             String source,
             CopyOptions options,
-            Consumer<String> leftOut,
-            LongSupplier clock,
-            LongSupplier wallClock) {
+            Consumer<String> warnings,
+            LongSupplier nanoClock,
+            LongSupplier wallClockMillis) {
         this.target = target;
         this.timeout = target.deployment().timeout();
-        this.ownership = new Ownership(new CopyRegister(options.selection, source), options);
-        this.fence = new Fence(ownership, leftOut);
+        this.lease = new TargetLease(new CopyRegistry(options.selection, source), options);
+        this.fence = new Fence(lease, warnings);
         this.options = options;
-        this.throttle = options.newThrottle(clock);
-        this.leftOut = leftOut;
-        this.clock = clock;
-        this.wallClock = wallClock;
+        this.throttle = options.newThrottle(nanoClock);
+        this.warnings = warnings;
+        this.nanoClock = nanoClock;
+        this.wallClockMillis = wallClockMillis;
     }
 
     public CopyOptions options() {
         return options;
     }
 
-    void setFacts(TargetFacts found) {
-        facts = found;
+    void setFacts(TargetFacts targetFacts) {
+        facts = targetFacts;
     }
 
     /** Connects to all primaries of the target. */
@@ -90,25 +93,25 @@ public final class CopyContext {
         return TargetNodes.open(this);
     }
 
-    /** Connects to the node that keeps the target's records, which needs no lease. */
+    /** Connects to the node that stores the copy's progress records (the owner of slot 0). This needs no lease. */
     public TargetNode connectToRecords() throws RetryLaterException, InterruptedException {
-        return TargetNodes.open(TargetNodes.owners(target).get(0), this);
+        return TargetNodes.open(TargetNodes.slotOwners(target).get(0), this);
     }
 
     /** A further connection to a node, for commands that leave a connection unfit for the copy's writes. */
     public TargetNode connectExtra(TargetNode primary) throws RetryLaterException, InterruptedException {
-        return TargetNodes.open(primary.node(), this);
+        return TargetNodes.open(primary.address(), this);
     }
 
     public MemoryBudget memory() {
         return memory;
     }
 
-    TargetNode unconnected(NodeAddress node, RequestRoom room) {
-        return new TargetNode(node, room, clock, timeout, throttle, stuckKeys);
+    TargetNode newUnconnectedNode(NodeAddress node, RequestBudget requestBudget) {
+        return new TargetNode(node, requestBudget, nanoClock, timeout, throttle, stuckKeys);
     }
 
-    public TargetShape shape() {
+    public TargetCapabilities shape() {
         return Objects.requireNonNull(facts).shape();
     }
 
@@ -117,12 +120,14 @@ public final class CopyContext {
     }
 
     /** How the target reports expiry times. */
-    ExpiryTimes expiries() {
-        return facts != null && !targetFormat().knows(RdbFormat.REDIS_7) ? ExpiryTimes.LEFT : ExpiryTimes.ABSOLUTE;
+    ExpiryQuery expiryQuery() {
+        return facts != null && !targetFormat().supports(RdbFormat.REDIS_7)
+                ? ExpiryQuery.RELATIVE
+                : ExpiryQuery.ABSOLUTE;
     }
 
     public int databases() {
-        return shape().databases();
+        return shape().databaseCount();
     }
 
     /** A random id for a full copy. */
@@ -131,90 +136,95 @@ public final class CopyContext {
     }
 
     /** An empty set for the keys of a snapshot, bounded by a shard's share of the heap. */
-    public KeyHashes newBoundedKeySet() {
+    public KeyHashSet newBoundedKeySet() {
         // A load has two such sets, and other tables beside them.
-        int alone = KeyHashes.most(Runtime.getRuntime().maxMemory());
-        return new KeyHashes(hashKey, Math.min(alone, KeyHashes.fitting(memory.share(MemoryBudget.Use.SNAPSHOT_KEYS))));
+        int maxKeysForHeap = KeyHashSet.maxKeysForHeap(Runtime.getRuntime().maxMemory());
+        return new KeyHashSet(
+                hashKey,
+                Math.min(
+                        maxKeysForHeap,
+                        KeyHashSet.maxKeysForTable(memory.bytesPerShard(MemoryBudget.Use.SNAPSHOT_KEYS))));
     }
 
     /** A hash with a random key. */
     public SipHash newHash() {
-        return hashKey.hash();
+        return hashKey.newHasher();
     }
 
-    public Set<Loss> losses() {
-        return options.losses;
+    public Set<Loss> allowedLosses() {
+        return options.allowedLosses;
     }
 
-    public TouchedKeys touched() {
-        return touched;
+    public KeyChangeNotifier changedKeys() {
+        return changedKeys;
     }
 
-    public KeysToCopyAgain copyAgain() {
-        return copyAgain;
+    public RepairRequests repairRequests() {
+        return repairRequests;
     }
 
-    public Libraries libraries() {
+    public FunctionLibraries libraries() {
         return libraries;
     }
 
     /** An empty set without a bound, for the keys that the stream names. */
-    public KeyHashes newKeySet() {
-        return new KeyHashes(hashKey);
+    public KeyHashSet newKeySet() {
+        return new KeyHashSet(hashKey);
     }
 
-    public Selection selection() {
+    public KeySelection selection() {
         return options.selection;
     }
 
-    public OwnKeys own() {
-        return selection().own();
+    /** The names of the metadata keys that the copy stores in the target. */
+    public MetadataKeys metadataKeys() {
+        return selection().metadataKeys();
     }
 
-    /** {@link OwnKeys#checkpoints} as bytes, which each transaction needs. They must not be changed. */
+    /** {@link MetadataKeys#checkpointKey} as bytes, which each transaction needs. They must not be changed. */
     public byte[] checkpointKey(int slot) {
         byte[] key = checkpointKeys.get(slot);
         if (key == null) {
-            key = Resp.ascii(own().checkpoints(slot));
+            key = Resp.ascii(metadataKeys().checkpointKey(slot));
             checkpointKeys.set(slot, key);
         }
         return key;
     }
 
-    /** Whether the copy of this source shard has been live since this process started it. */
+    /** Whether the copy of this source shard has been live (caught up with the source) since this process started it. */
     boolean hasBeenLive(int shardNumber) {
-        return liveOnce.contains(shardNumber);
+        return shardsEverLive.contains(shardNumber);
     }
 
-    void noteLive(int shardNumber) {
-        liveOnce.add(shardNumber);
+    void markLive(int shardNumber) {
+        shardsEverLive.add(shardNumber);
     }
 
-    public Consumer<String> leftOut() {
-        return leftOut;
+    public Consumer<String> warnings() {
+        return warnings;
     }
 
     public ServerAccess target() {
         return target;
     }
 
-    public Ownership ownership() {
-        return ownership;
+    public TargetLease lease() {
+        return lease;
     }
 
     public Fence fence() {
         return fence;
     }
 
-    public PendingWipe wipe() {
-        return wipe;
+    public PendingWipe pendingWipe() {
+        return pendingWipe;
     }
 
-    public FormerKeys formerKeys() {
-        return formerKeys;
+    public PreexistingKeys preexistingKeys() {
+        return preexistingKeys;
     }
 
-    public StuckKeys stuckKeys() {
+    public LargeKeyFailures stuckKeys() {
         return stuckKeys;
     }
 
@@ -223,11 +233,11 @@ public final class CopyContext {
     }
 
     /** Milliseconds since 1970. */
-    public LongSupplier wallClock() {
-        return wallClock;
+    public LongSupplier wallClockMillis() {
+        return wallClockMillis;
     }
 
-    public long now() {
-        return clock.getAsLong();
+    public long nowNanos() {
+        return nanoClock.getAsLong();
     }
 }

@@ -1,42 +1,49 @@
 package dev.lockstep.sync.internal.sink;
 
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
 /**
- * Records in a target which processes should be copying into it, so that a backup can tell a dead copy from a finished one. The fields
- * are beside the {@link CopyNotes}, which older releases ignore.
+ * Records in a target which processes should be copying into it, so that a backup of that target can distinguish a crashed copy from a
+ * finished one. A copy may be split among several processes, its members, each of which renews a lease key. The fields are in the
+ * checkpoint hash of slot 0, where older releases ignore them.
  */
 public final class CopyLiveness {
 
-    /** The current number of members. It invalidates the fields that another number has left. */
-    private static final String MEMBERS = "MEMBERS";
+    /** The current number of members. It invalidates the fields that were written with a different number. */
+    private static final String MEMBER_COUNT_FIELD = "MEMBERS";
 
-    private static final String RUNNING = "RUNNING:";
+    private static final String RUNNING_FIELD_PREFIX = "RUNNING:";
 
     /**
      * A process that has begun to copy, and has neither finished nor cut over.
      *
      * @param hasLease false also for a lease that is running out, which a restarted process takes over without a gap
      */
-    public record Writer(OwnKeys own, Member member, boolean hasLease) {}
+    public record Writer(MetadataKeys metadataKeys, Member member, boolean hasLease) {}
 
     private CopyLiveness() {}
 
-    static void markRunning(ServerConnection node, OwnKeys own, Member member)
+    static void markRunning(ServerConnection node, MetadataKeys metadataKeys, Member member)
             throws RetryLaterException, InterruptedException {
-        node.ask("HSET", own.checkpoints(0), MEMBERS, Integer.toString(member.count()), RUNNING + member, "1");
+        node.call(
+                "HSET",
+                metadataKeys.checkpointKey(0),
+                MEMBER_COUNT_FIELD,
+                Integer.toString(member.count()),
+                RUNNING_FIELD_PREFIX + member,
+                "1");
     }
 
-    public static void markFinished(ServerConnection node, OwnKeys own, Member member)
+    public static void markFinished(ServerConnection node, MetadataKeys metadataKeys, Member member)
             throws RetryLaterException, InterruptedException {
-        node.ask("HDEL", own.checkpoints(0), RUNNING + member);
+        node.call("HDEL", metadataKeys.checkpointKey(0), RUNNING_FIELD_PREFIX + member);
     }
 
     /**
@@ -45,32 +52,39 @@ public final class CopyLiveness {
      * @param node the owner of slot 0
      */
     public static List<Writer> read(ServerConnection node) throws RetryLaterException, InterruptedException {
-        CopyRegister.Listed copies = CopyRegister.Listed.of(node.ask("HGETALL", OwnKeys.UNNAMED.records()), null);
+        CopyRegistry.Listing copies =
+                CopyRegistry.Listing.of(node.call("HGETALL", MetadataKeys.UNNAMED.recordsKey()), null);
         List<Writer> writers = new ArrayList<>();
         if (copies.hasUnnamed()) {
-            writers.addAll(read(node, OwnKeys.UNNAMED));
+            writers.addAll(read(node, MetadataKeys.UNNAMED));
         }
         for (String name : copies.entries().keySet()) {
-            OwnKeys own = new OwnKeys(name);
-            if (!node.ask("HGETALL", own.records()).elements().isEmpty()) { // a cut-over removes them first
-                writers.addAll(read(node, own));
+            MetadataKeys metadataKeys = new MetadataKeys(name);
+            if (!node.call("HGETALL", metadataKeys.recordsKey())
+                    .elements()
+                    .isEmpty()) { // a cut-over removes them first
+                writers.addAll(read(node, metadataKeys));
             }
         }
         return writers;
     }
 
-    private static List<Writer> read(ServerConnection node, OwnKeys own)
+    private static List<Writer> read(ServerConnection node, MetadataKeys metadataKeys)
             throws RetryLaterException, InterruptedException {
-        Map<String, Reply> fields = node.ask("HGETALL", own.checkpoints(0)).fields();
-        String members =
-                String.valueOf(fields.getOrDefault(MEMBERS, Reply.Nil.NIL).string());
+        Map<String, Reply> fields =
+                node.call("HGETALL", metadataKeys.checkpointKey(0)).fields();
+        String members = String.valueOf(
+                fields.getOrDefault(MEMBER_COUNT_FIELD, Reply.Nil.NIL).string());
         int count = members.matches("\\d{1,4}") ? Math.min(Member.MOST, Integer.parseInt(members)) : 0;
         List<Writer> writers = new ArrayList<>();
         for (int index = 0; index < count; index++) {
             Member member = new Member(index, count);
-            if (fields.containsKey(RUNNING + member)) {
+            if (fields.containsKey(RUNNING_FIELD_PREFIX + member)) {
                 writers.add(new Writer(
-                        own, member, node.ask("PTTL", own.owner(member)).number(0) > LeaseWatch.LEASE_MILLIS / 2));
+                        metadataKeys,
+                        member,
+                        node.call("PTTL", metadataKeys.leaseOwnerKey(member)).number(0)
+                                > LeaseRenewalDetector.LEASE_MILLIS / 2));
             }
         }
         return writers;

@@ -4,7 +4,7 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.Way;
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.RateLimiter;
@@ -20,41 +20,58 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the user has chosen for a copy or a load. The setters of {@code SyncSettings} explain each option. Only {@link #with} changes
- * one, before the object is shared.
+ * The user's options for a copy between deployments, or for a load of files into one. Effectively immutable: only {@link #with} changes
+ * fields, on a clone that is not shared yet.
  */
 public final class CopyOptions implements Cloneable {
 
-    public Path spool = Path.of("lockstep-spool");
-    public long spoolBytes = 8L << 30;
+    /** The folder in which replication data is buffered until the target has it. */
+    public Path spoolRoot = Path.of("lockstep-spool");
+
+    public long maxSpoolBytes = 8L << 30;
+    /** What a new copy does with the keys that the target already has. */
     public Existing existing = Existing.REPLACE;
 
     /** Whether an empty source may empty the target. */
-    public boolean emptiesTarget;
+    public boolean allowsEmptySource;
 
-    public Selection selection = Selection.ALL;
+    /** The keys to copy. */
+    public KeySelection selection = KeySelection.ALL;
+    /** The rate limit in keys; 0 for none. */
     public long keysPerSecond;
+    /** The rate limit in bytes; 0 for none. */
     public long bytesPerSecond;
+
     public SyncListener listener = SyncListener.NONE;
+    /** Whether to start even if the replication backlog would fill the {@code maxmemory} of the source. */
     public boolean ignoresSourceMemory;
-    public boolean acceptsLoss;
+    /** Whether a source that has lost its data may overwrite the target. */
+    public boolean acceptsSourceDataLoss;
+    /** Whether the copy will end with a cut-over, which hands the target over to the application. */
     public boolean endsByCutOver;
+    /** Whether the operator stops the source's writers for the cut-over, so that no pause is needed. */
     public boolean writesStopped;
-    /** The marks of cut-overs up to this time do not stop the copy. */
-    public Instant overwritesCutOver = Instant.EPOCH;
+    /** A target that was cut over at or before this time may be overwritten. A later cut-over stops the copy. */
+    public Instant overwritesCutOverUpTo = Instant.EPOCH;
 
-    public Set<Loss> losses = Set.of();
+    /** The parts of values that may be dropped because an older target cannot store them. */
+    public Set<Loss> allowedLosses = Set.of();
+    /** Which process this is, if several processes (members) divide the source's slots among them. */
     public Member member = Member.ONLY;
-    /** Null unless this process works as a member. */
-    public @Nullable Deal deal;
-    /** The member that this process will be, while it has the whole copy to make a deal; else null. */
-    public @Nullable Member dealsFor;
+    /** The slots of each member. Null unless this process runs as a member. */
+    public @Nullable SlotAssignment assignment;
+    /**
+     * The member that this process will become, while it holds the lease of the whole copy to create the slot assignment; otherwise null.
+     */
+    public @Nullable Member assigningMember;
 
+    /** Whether to copy by PSYNC or key by key. */
     public Way way = Way.AUTO;
-    public PsyncName psync = PsyncName.USUAL;
+    /** The command name under which the source offers PSYNC. */
+    public PsyncName psyncName = PsyncName.DEFAULT;
 
-    /** How often a copy key by key scans all keys to check the source's notifications. Only tests shorten it. */
-    public Duration checkEvery = Duration.ofMinutes(1);
+    /** How often a key-by-key copy scans all keys to check the source's notifications. Only tests shorten it. */
+    public Duration checkInterval = Duration.ofMinutes(1);
 
     /** A changed copy of these options. */
     public CopyOptions with(Consumer<CopyOptions> change) {
@@ -67,26 +84,29 @@ public final class CopyOptions implements Cloneable {
         }
     }
 
-    /** The options of this member, with its share of the slots. */
-    public CopyOptions under(Deal found) {
+    /** Returns these options restricted to the slots that are assigned to this member. */
+    public CopyOptions withAssignment(SlotAssignment newAssignment) {
         return with(next -> {
-            next.deal = found;
-            next.selection = selection.inSlots(found.share(member));
+            next.assignment = newAssignment;
+            next.selection = selection.restrictToSlots(newAssignment.slotsOf(member));
         });
     }
 
-    /** @param clock monotonic nanoseconds */
-    public Throttle newThrottle(LongSupplier clock) {
-        return new Throttle(new RateLimiter(keysPerSecond, clock), new RateLimiter(bytesPerSecond, clock));
+    /** @param nanoClock monotonic nanoseconds */
+    public Throttle newThrottle(LongSupplier nanoClock) {
+        return new Throttle(new RateLimiter(keysPerSecond, nanoClock), new RateLimiter(bytesPerSecond, nanoClock));
     }
 
     /** This copy's subfolder of the spool folder, so that several copies can share that. */
     public Path spoolFolder(Deployment source, Deployment target) {
-        CRC32C names = new CRC32C();
-        String copy = selection.own().isNamed() ? " " + selection.own().name() : "";
-        copy += member.isOnly() ? "" : " " + member;
-        names.update((DeploymentIdentity.asTyped(source) + " " + DeploymentIdentity.asTyped(target) + copy)
+        CRC32C checksum = new CRC32C();
+        String copySuffix = selection.metadataKeys().isNamed()
+                ? " " + selection.metadataKeys().name()
+                : "";
+        copySuffix += member.isOnly() ? "" : " " + member;
+        checksum.update((DeploymentIdentity.configuredAddress(source) + " "
+                        + DeploymentIdentity.configuredAddress(target) + copySuffix)
                 .getBytes(StandardCharsets.UTF_8));
-        return spool.resolve(Long.toHexString(names.getValue()));
+        return spoolRoot.resolve(Long.toHexString(checksum.getValue()));
     }
 }

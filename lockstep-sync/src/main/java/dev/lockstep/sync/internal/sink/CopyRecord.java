@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.sink;
 
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -12,104 +12,106 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The record that a deployment keeps of the copy that is made into it. Immutable.
+ * The persistent state of a copy, as stored in a hash in its target. Immutable.
  *
- * @param shards the records of the source shards
- * @param selection what is copied; null if not recorded, which for an existing copy means everything
+ * @param shards the progress of each source shard
+ * @param selection which keys are copied; null if not recorded, which for an existing copy means everything
  * @param source null if not recorded, as in format 1
- * @param isBegun whether the copy has written data; if not, the target's keys are not the copy's
+ * @param isStarted whether the copy has written data; if not, the target's keys are not the copy's
  */
 public record CopyRecord(
         List<ShardRecord> shards,
         @Nullable String selection,
         @Nullable DeploymentIdentity source,
-        boolean isBegun) {
+        boolean isStarted) {
 
-    public static final CopyRecord NOTHING = new CopyRecord(List.of(), null, null, false);
+    public static final CopyRecord EMPTY = new CopyRecord(List.of(), null, null, false);
 
     /**
-     * Fields of {@link OwnKeys#records}, beside one for each source shard, which is named by its number. Add no more: released
-     * versions stop at a field that they do not know. {@link CopyNotes} has room.
+     * Fields of {@link MetadataKeys#recordsKey}, besides one for each source shard, which is named by its number. Add no more: released versions
+     * fail on an unknown field. Use {@link CopyMetadata} instead.
      */
-    static final String SELECTION = "selection";
+    static final String SELECTION_FIELD = "selection";
 
-    static final String SOURCE = "source";
-    static final String BEGUN = "begun";
-    static final String FORMAT = "format";
+    static final String SOURCE_FIELD = "source";
+    static final String STARTED_FIELD = "begun";
+    static final String FORMAT_FIELD = "format";
     /** Format 1 had only the selection beside the source shards. */
-    static final int WITHOUT_MEMBERS = 2;
+    static final int FORMAT_WITHOUT_MEMBERS = 2;
 
-    /** Has the same fields. It keeps out the releases that know no {@link Deal}, which would write beside the members. */
-    static final int WITH_MEMBERS = 3;
+    /**
+     * For a copy that is split among several processes (members). The fields are the same; the number locks out older releases, which would
+     * write concurrently with the members.
+     */
+    static final int FORMAT_WITH_MEMBERS = 3;
 
     public CopyRecord {
         shards = List.copyOf(shards);
     }
 
     /** The keys that a recorded {@link #selection} stands for. */
-    public static Selection parseSelection(@Nullable String recorded) {
-        return recorded == null ? Selection.ALL : Selection.parse(recorded);
+    public static KeySelection parseSelection(@Nullable String recorded) {
+        return recorded == null ? KeySelection.ALL : KeySelection.parse(recorded);
     }
 
-    /** The same, with only this member's records of shards. */
-    CopyRecord of(Member member) {
+    /** Returns this record with only the shards that the member copies. */
+    CopyRecord forMember(Member member) {
         return new CopyRecord(
                 shards.stream()
                         .filter(shard -> member.owns(shard.shardNumber()))
                         .toList(),
                 selection,
                 source,
-                isBegun);
+                isStarted);
     }
 
-    /** Whether the record of some shard has one of these replication ids. */
-    public boolean continues(Set<String> histories) {
-        return shards.stream().anyMatch(shard -> histories.contains(shard.history()));
+    public boolean hasAnyReplicationId(Set<String> replicationIds) {
+        return shards.stream().anyMatch(shard -> replicationIds.contains(shard.replicationId()));
     }
 
     /**
-     * Reads the reply to {@code HGETALL} of {@link OwnKeys#records}.
+     * Reads the reply to {@code HGETALL} of {@link MetadataKeys#recordsKey}.
      *
      * @throws OperatorNeededException if it is of a later format, or cannot be read
      */
-    public static CopyRecord of(Reply reply, OwnKeys own) {
+    public static CopyRecord parse(Reply reply, MetadataKeys metadataKeys) {
         List<ShardRecord> shards = new ArrayList<>();
         String selection = null;
         DeploymentIdentity source = null;
         int format = 1;
-        boolean begun = false;
+        boolean started = false;
         for (Map.Entry<String, Reply> stored : reply.fields().entrySet()) {
             String field = stored.getKey();
             String value = String.valueOf(stored.getValue().string());
             try {
                 switch (field) {
-                    case SELECTION -> selection = value;
-                    case SOURCE -> source = DeploymentIdentity.parse(value);
-                    case BEGUN -> begun = true;
-                    case FORMAT -> format = known(Integer.parseInt(value));
+                    case SELECTION_FIELD -> selection = value;
+                    case SOURCE_FIELD -> source = DeploymentIdentity.parse(value);
+                    case STARTED_FIELD -> started = true;
+                    case FORMAT_FIELD -> format = requireSupportedFormat(Integer.parseInt(value));
                     default -> {
-                        if (!field.startsWith(CopyRegister.FIELD)) {
-                            shards.add(ShardRecord.parse(Integer.parseInt(field), value, own));
+                        if (!field.startsWith(CopyRegistry.FIELD_PREFIX)) {
+                            shards.add(ShardRecord.parse(Integer.parseInt(field), value, metadataKeys));
                         }
                     }
                 }
             } catch (IllegalArgumentException e) {
                 throw new OperatorNeededException(
                         "The target's records of a copy say " + field + "=\"" + value
-                                + "\", which cannot be read. Delete the keys that begin with " + own.prefix()
+                                + "\", which cannot be read. Delete the keys that begin with " + metadataKeys.prefix()
                                 + " for a new full copy",
                         e);
             }
         }
         return new CopyRecord(
-                shards, selection, source, begun || !shards.isEmpty() || (format == 1 && selection != null));
+                shards, selection, source, started || !shards.isEmpty() || (format == 1 && selection != null));
     }
 
-    private static int known(int format) {
-        if (format > WITH_MEMBERS) {
+    private static int requireSupportedFormat(int format) {
+        if (format > FORMAT_WITH_MEMBERS) {
             throw new OperatorNeededException(
                     "The target's records of a copy have format " + format + "; this version knows up to "
-                            + WITH_MEMBERS + ". Continue with the newer version that wrote them");
+                            + FORMAT_WITH_MEMBERS + ". Continue with the newer version that wrote them");
         }
         return format;
     }

@@ -43,8 +43,8 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
                 servers.collect(Collectors.toSet()));
     }
 
-    /** The addresses and the primary's name that the user has typed. They stay the same when all servers are replaced. */
-    public static String asTyped(Deployment deployment) {
+    /** The seed addresses and the primary's name that the user has configured. They stay the same when all servers are replaced. */
+    public static String configuredAddress(Deployment deployment) {
         return deployment.seeds() + " " + deployment.primaryName();
     }
 
@@ -55,7 +55,7 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
     }
 
     /** As {@link #isSame}, for what {@link #toString()} wrote. False for any other text. */
-    public boolean isSameAs(String stored) {
+    public boolean isSameAsStored(String stored) {
         try {
             return isSame(parse(stored));
         } catch (IllegalArgumentException e) {
@@ -69,14 +69,14 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
      * @throws IllegalArgumentException if it is something else
      */
     static DeploymentIdentity parse(String text) {
-        String[] words = text.split(" ", -1);
-        if (words.length != 3) {
+        String[] parts = text.split(" ", -1);
+        if (parts.length != 3) {
             throw new IllegalArgumentException("'" + text + "' names no deployment");
         }
         return new DeploymentIdentity(
-                Deployment.Mode.valueOf(words[0]),
-                URLDecoder.decode(words[1], StandardCharsets.UTF_8),
-                Set.of(words[2].split(",", -1)));
+                Deployment.Mode.valueOf(parts[0]),
+                URLDecoder.decode(parts[1], StandardCharsets.UTF_8),
+                Set.of(parts[2].split(",", -1)));
     }
 
     @Override

@@ -1,28 +1,30 @@
 package dev.lockstep.sync.internal.sink;
 
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Counts, refuses or removes the selected keys that a target has before a copy or a load. Confined to one thread. */
+/**
+ * Implements the {@code --existing} option: counts, rejects or removes the selected keys that a target has before a copy or a load of
+ * files. Confined to one thread.
+ */
 public final class ExistingKeys {
 
-    /** Counting stops at so many keys. */
-    private static final int MOST_COUNTED = 100_000;
-    /** A rough count also stops after so many pages of about 1,000 keys. */
-    private static final int MOST_PAGES = 200;
+    private static final int MAX_COUNTED_KEYS = 100_000;
+    /** A SCAN page has about 1,000 keys. */
+    private static final int MAX_ROUGH_COUNT_PAGES = 200;
 
     private final TargetNodes primaries;
     private final CopyContext context;
@@ -34,141 +36,144 @@ public final class ExistingKeys {
 
     /** A lower bound of the number of selected keys. */
     public long roughCount() throws RetryLaterException, InterruptedException {
-        return count(MOST_PAGES).keys;
+        return count(MAX_ROUGH_COUNT_PAGES).keys;
     }
 
-    private Counted count(int mostPages) throws RetryLaterException, InterruptedException {
-        Counted counted = new Counted();
-        KeyWalk walk = KeyWalk.of(primaries, SlotSets.all(), context.selection(), counted);
-        for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
+    private KeyCounter count(int maxPages) throws RetryLaterException, InterruptedException {
+        KeyCounter counter = new KeyCounter();
+        TargetKeyScan scan = TargetKeyScan.of(primaries, SlotSets.all(), context.selection(), counter);
+        for (int page = 0; page < maxPages && counter.keys < MAX_COUNTED_KEYS && scan.scanNextPage(); page++) {
             // each page adds to the count
         }
-        return counted;
+        return counter;
     }
 
     public void remove() throws RetryLaterException, InterruptedException {
-        new Sweep(primaries, SlotSets.all(), context.selection()).all(-1);
+        // -1: in all databases
+        new TargetSweep(primaries, SlotSets.all(), context.selection()).deleteAll(-1);
     }
 
     /**
-     * @param who the subject of "brought them" in the message, such as "no copy has"
-     * @param more further advice
+     * @param subject the subject of "brought them" in the message, such as "no copy has"
+     * @param extraAdvice further advice
      */
-    public void requireNone(String who, String more) throws RetryLaterException, InterruptedException {
-        Counted counted = count(Integer.MAX_VALUE);
-        if (counted.hasLeftovers) {
-            context.leftOut()
+    public void requireNone(String subject, String extraAdvice) throws RetryLaterException, InterruptedException {
+        KeyCounter counter = count(Integer.MAX_VALUE);
+        if (counter.hasStagedKeys) {
+            context.warnings()
                     .accept(
                             "An unfinished load has left keys that begin with lockstep:load: in the target. Run it again, which removes them");
         }
-        if (counted.example != null) {
-            throw new SyncException("The target has " + (counted.keys < MOST_COUNTED ? "" : "at least ")
-                    + String.format(Locale.ROOT, "%,d", counted.keys)
-                    + " keys already, such as '" + counted.example + "' (database " + counted.database
-                    + "), and " + who + " brought them; expected none (--existing fail). "
+        if (counter.example != null) {
+            throw new SyncException("The target has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
+                    + String.format(Locale.ROOT, "%,d", counter.keys)
+                    + " keys already, such as '" + counter.example + "' (database " + counter.database
+                    + "), and " + subject + " brought them; expected none (--existing fail). "
                     + (context.selection().isAll()
                             ? "Empty it, or begin with --existing replace, which removes what the source does not have, or --existing wipe"
                             : "Begin with --existing replace, which replaces the selected keys and leaves all others alone")
-                    + more);
+                    + extraAdvice);
         }
     }
 
-    private static final class Counted implements KeyWalk.Step {
+    private static final class KeyCounter implements TargetKeyScan.PageHandler {
         private long keys;
         private @Nullable String example;
         private int database;
-        private boolean hasLeftovers;
+        private boolean hasStagedKeys;
 
         @Override
-        public void take(TargetNode primary, int where, List<byte[]> all) {
-            List<byte[]> page =
-                    all.stream().filter(key -> Staging.kind(key) == null).toList();
-            hasLeftovers |= page.size() < all.size();
+        public void onPage(TargetNode primary, int pageDatabase, List<byte[]> scannedKeys) {
+            List<byte[]> page = scannedKeys.stream()
+                    .filter(key -> Staging.kindOf(key) == null)
+                    .toList();
+            hasStagedKeys |= page.size() < scannedKeys.size();
             if (example == null && !page.isEmpty()) {
-                example = KeyText.brief(page.get(0));
-                database = where;
+                example = KeyText.abbreviate(page.get(0));
+                database = pageDatabase;
             }
             keys += page.size();
         }
     }
 
     public void warnOfReplace() throws RetryLaterException, InterruptedException {
-        Counted counted = count(Integer.MAX_VALUE);
-        if (counted.example != null) {
-            context.leftOut()
+        KeyCounter counter = count(Integer.MAX_VALUE);
+        if (counter.example != null) {
+            context.warnings()
                     .accept(String.format(
                             Locale.ROOT,
                             "--existing replace first removes %s%,d keys of the target, such as '%s'",
-                            counted.keys < MOST_COUNTED ? "" : "at least ",
-                            counted.keys,
-                            counted.example));
+                            counter.keys < MAX_COUNTED_KEYS ? "" : "at least ",
+                            counter.keys,
+                            counter.example));
         }
     }
 
     /** Warns if {@link #wipe} will remove keys that are not selected. */
     public void warnOfWipe() throws InterruptedException {
-        if (context.selection().isAll() || context.own().isNamed()) {
+        if (context.selection().isAll() || context.metadataKeys().isNamed()) {
             return;
         }
-        long[] outside = {0};
-        String howMany;
+        long[] unselectedCount = {0};
+        String countText;
         try {
-            KeyWalk walk = KeyWalk.of(
+            TargetKeyScan scan = TargetKeyScan.of(
                     primaries,
                     SlotSets.all(),
-                    Selection.ALL,
-                    (primary, database, keys) -> outside[0] += keys.stream()
-                            .filter(key -> !context.selection().takes(database, key))
+                    KeySelection.ALL,
+                    (primary, database, keys) -> unselectedCount[0] += keys.stream()
+                            .filter(key -> !context.selection().selects(database, key))
                             .count());
-            walk.run();
-            if (outside[0] == 0) {
+            scan.run();
+            if (unselectedCount[0] == 0) {
                 return;
             }
-            howMany = String.format(Locale.ROOT, "%,d", outside[0]);
+            countText = String.format(Locale.ROOT, "%,d", unselectedCount[0]);
         } catch (RetryLaterException | OperatorNeededException e) {
-            howMany = "all"; // the flush works even if a scan does not
+            countText = "all"; // the flush works even if a scan does not
         }
-        context.leftOut()
-                .accept("--existing wipe also removes " + howMany
+        context.warnings()
+                .accept("--existing wipe also removes " + countText
                         + " keys of the target that are outside the selection. --existing replace leaves them alone");
     }
 
     /** Flushes all databases, unless other copies share the target. */
     public void wipe() throws RetryLaterException, InterruptedException {
-        ReplicaWait replicated = ReplicaWait.by(primaries, context);
-        if (context.own().isNamed()) {
+        ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+        if (context.metadataKeys().isNamed()) {
             remove();
         } else {
             flush();
         }
-        replicated.await();
+        replicaWait.await();
     }
 
     private void flush() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
             ServerConnection node = primary.connection();
-            List<CommandWords> surviving = new ArrayList<>(context.fence().restoring(primaries, primary));
+            List<RespCommand> restoreCommands = new ArrayList<>(context.fence().restoreCommands(primaries, primary));
             if (primaries.owns(primary, 0)) {
-                surviving.addAll(context.ownership().claim()); // or another process could take the target now
+                restoreCommands.addAll(
+                        context.lease().restoreCommands()); // or another process could take the target now
             }
-            CompletableFuture<Reply> begun = node.send(CommandWords.of("MULTI"));
-            CompletableFuture<Reply> queued = node.send(CommandWords.of("FLUSHALL", "ASYNC"));
-            List<CompletableFuture<Reply>> claim =
-                    surviving.stream().map(node::send).toList();
-            CompletableFuture<Reply> done = node.send(CommandWords.of("EXEC"));
-            node.await(begun, CommandWords.of("MULTI"));
-            if (node.awaitOrError(queued, CommandWords.of("FLUSHALL")) instanceof Reply.Failure failure
-                    && !failure.isPassing()) {
+            CompletableFuture<Reply> multiReply = node.send(RespCommand.of("MULTI"));
+            CompletableFuture<Reply> flushReply = node.send(RespCommand.of("FLUSHALL", "ASYNC"));
+            List<CompletableFuture<Reply>> restoreReplies =
+                    restoreCommands.stream().map(node::send).toList();
+            CompletableFuture<Reply> execReply = node.send(RespCommand.of("EXEC"));
+            node.await(multiReply, RespCommand.of("MULTI"));
+            if (node.awaitOrError(flushReply, RespCommand.of("FLUSHALL")) instanceof Reply.Failure failure
+                    && !failure.isTransient()) {
                 // It is renamed or not permitted, and the server has dropped the transaction.
-                node.awaitOrError(done, CommandWords.of("EXEC"));
-                new Sweep(primaries, SlotSets.all(), Selection.ALL).all(-1);
+                node.awaitOrError(execReply, RespCommand.of("EXEC"));
+                new TargetSweep(primaries, SlotSets.all(), KeySelection.ALL).deleteAll(-1);
                 return;
             }
-            node.await(queued, CommandWords.of("FLUSHALL"));
-            for (CompletableFuture<Reply> each : claim) {
-                node.await(each, CommandWords.of("SET"));
+            node.await(flushReply, RespCommand.of("FLUSHALL"));
+            for (CompletableFuture<Reply> each : restoreReplies) {
+                node.await(each, RespCommand.of("SET"));
             }
-            node.await(done, CommandWords.of("EXEC"));
+            node.await(execReply, RespCommand.of("EXEC"));
         }
     }
 }

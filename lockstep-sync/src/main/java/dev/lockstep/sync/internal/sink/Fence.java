@@ -1,11 +1,11 @@
 package dev.lockstep.sync.internal.sink;
 
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ClientLine;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -16,72 +16,72 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
- * Keeps the target from executing what a former writer has sent: a process that has lost the lease, or connections that this process
- * has closed. Their requests may still be in transit, and would double a write or overwrite a later one. Thread-safe.
+ * Prevents the target from executing requests of a former writer: a process that has lost the target's lease, or connections that this
+ * process has closed. Their requests may still be in transit, and would duplicate a write or overwrite a later one. Thread-safe.
  */
 public final class Fence {
 
-    /* A writer is one TargetNodes, whose connections have a name of their own. Before it reads or writes anything, it shuts out all
-     * writers of its copy that this process does not have open, except those of the other members. It kills their connections. On a node that refuses that, every write
-     * needs a permit, and it revokes theirs.
+    /* A writer is one TargetNodes, whose connections have a unique client name. Before it reads or writes anything, it fences all writers
+     * of its copy that this process does not have open, except those of the copy's other processes (members). It kills their connections.
+     * On a node that refuses CLIENT KILL, every write is conditional on a per-writer key, its permit, and it deletes theirs.
      *
-     * A writer gets its name and its permits first, and then checks that its process is still the owner. So either a new owner finds
+     * A writer gets its name and its permits first, and then checks that its process still holds the lease. So either a new holder finds
      * them, or that check comes after the takeover and fails. */
 
-    private static final CommandWords LIST = CommandWords.of("CLIENT", "LIST", "TYPE", "NORMAL");
+    private static final RespCommand CLIENT_LIST = RespCommand.of("CLIENT", "LIST", "TYPE", "NORMAL");
 
-    /** No connection has this id. */
-    private static final CommandWords KILL_NONE = kill(Long.toString(Long.MAX_VALUE));
+    /** Tests whether CLIENT KILL is allowed: no connection has this id. */
+    private static final RespCommand KILL_PROBE = kill(Long.toString(Long.MAX_VALUE));
 
-    /** Stands before the number of a writer. The names of releases without permits lack it. */
-    private static final String NUMBERED = "/";
+    /** The client names of releases without permits lack it. */
+    private static final String WRITER_NUMBER_SEPARATOR = "/";
 
-    private final Ownership ownership;
+    private final TargetLease lease;
     private final Permits permits;
     private final Consumer<String> warnings;
-    private final AtomicLong writers = new AtomicLong();
-    private final Set<String> open = ConcurrentHashMap.newKeySet();
+    private final AtomicLong writerCounter = new AtomicLong();
+    private final Set<String> openWriterNames = ConcurrentHashMap.newKeySet();
 
-    /** The writers that were closed, and have not been shut out yet. */
-    private final Set<TargetNodes> closed = ConcurrentHashMap.newKeySet();
+    private final Set<TargetNodes> unfencedClosedWriters = ConcurrentHashMap.newKeySet();
 
     private volatile boolean usesPermits = true;
 
-    Fence(Ownership ownership, Consumer<String> warnings) {
-        this.ownership = ownership;
-        this.permits = new Permits(ownership.register().own());
+    Fence(TargetLease lease, Consumer<String> warnings) {
+        this.lease = lease;
+        this.permits = new Permits(lease.registry().metadataKeys());
         this.warnings = warnings;
     }
 
     Member member() {
-        return ownership.member();
+        return lease.member();
     }
 
     /** For a load, which counts the target's keys and swaps its databases outside of transactions. */
-    public void useNoPermits() {
+    public void disablePermits() {
         usesPermits = false;
     }
 
     /** The name of a new writer, which counts as open from now on. */
-    String newWriter() {
-        String name = ownership.connectionName() + NUMBERED + writers.incrementAndGet();
-        open.add(name);
+    String registerWriter() {
+        String name = lease.connectionNamePrefix() + WRITER_NUMBER_SEPARATOR + writerCounter.incrementAndGet();
+        openWriterNames.add(name);
         return name;
     }
 
     /** @param mayHaveWritten false if it was never admitted */
-    void closed(TargetNodes writer, boolean mayHaveWritten) {
-        if (open.remove(writer.name()) && mayHaveWritten) {
-            closed.add(writer);
+    void onWriterClosed(TargetNodes writer, boolean mayHaveWritten) {
+        if (openWriterNames.remove(writer.clientName()) && mayHaveWritten) {
+            unfencedClosedWriters.add(writer);
         }
     }
 
-    /** Shuts out the former writers, and sees to it that a successor can shut out this one. Only the owner may call it. */
+    /** Fences the former writers, and ensures that a successor can fence this one. Only the lease holder may call it. */
     void admit(TargetNodes writer) throws RetryLaterException, InterruptedException {
-        for (TargetNode primary : shutOutFormerWriters(writer)) {
-            String refusal = usesPermits ? permits.require(writer, primary, writer.name()) : null;
+        for (TargetNode primary : fenceFormerWriters(writer)) {
+            String refusal = usesPermits ? permits.enforce(writer, primary, writer.clientName()) : null;
             if (refusal != null) {
-                warnings.accept(primary.node() + " of the target does not let sync end connections by CLIENT LIST and"
+                warnings.accept(primary.address()
+                        + " of the target does not let sync end connections by CLIENT LIST and"
                         + " CLIENT KILL, and " + refusal + ". So a write that the network delivers late, after a lost"
                         + " connection, may be applied twice or overwrite a later one. Grant +client|list +client|kill, or"
                         + " +watch; otherwise run lockstep verify after each lost connection");
@@ -89,71 +89,72 @@ public final class Fence {
         }
     }
 
-    /** Shuts out the writers that this process has closed, if they have left a request unanswered. */
-    public void shutOutClosedWriters(TargetNodes by) throws RetryLaterException, InterruptedException {
-        if (closed.stream().anyMatch(TargetNodes::mayHaveRequestsInTransit)) {
-            shutOutFormerWriters(by);
+    /** Fences the writers that this process has closed, if they have left a request unanswered. */
+    public void fenceClosedWriters(TargetNodes currentWriter) throws RetryLaterException, InterruptedException {
+        if (unfencedClosedWriters.stream().anyMatch(TargetNodes::mayHaveRequestsInTransit)) {
+            fenceFormerWriters(currentWriter);
         }
     }
 
     /** Returns the nodes that cannot kill connections. */
-    public List<TargetNode> shutOutFormerWriters(TargetNodes by) throws RetryLaterException, InterruptedException {
-        List<TargetNodes> closedBefore = List.copyOf(closed);
-        List<TargetNode> primaries = by.all();
-        List<CompletableFuture<List<Reply>>> asked = primaries.stream()
-                .map(primary -> primary.connection().sendAll(List.of(LIST, KILL_NONE)))
+    public List<TargetNode> fenceFormerWriters(TargetNodes currentWriter)
+            throws RetryLaterException, InterruptedException {
+        List<TargetNodes> closedBefore = List.copyOf(unfencedClosedWriters);
+        List<TargetNode> primaries = currentWriter.all();
+        List<CompletableFuture<List<Reply>>> pendingReplies = primaries.stream()
+                .map(primary -> primary.connection().sendAll(List.of(CLIENT_LIST, KILL_PROBE)))
                 .toList();
-        List<TargetNode> unable = new ArrayList<>();
+        List<TargetNode> nodesWithoutKill = new ArrayList<>();
         for (int i = 0; i < primaries.size(); i++) {
             ServerConnection node = primaries.get(i).connection();
-            if (!killFormerWriters(node, node.awaitAll(asked.get(i)), by.name())) {
-                unable.add(primaries.get(i));
+            if (!killFormerWriters(node, node.awaitAll(pendingReplies.get(i)), currentWriter.clientName())) {
+                nodesWithoutKill.add(primaries.get(i));
             }
         }
-        if (!unable.isEmpty()) {
-            permits.revoke(by, this::isFormer);
+        if (!nodesWithoutKill.isEmpty()) {
+            permits.revoke(currentWriter, this::isFormerWriter);
             if (!usesPermits && closedBefore.stream().anyMatch(TargetNodes::mayHaveRequestsInTransit)) {
-                warnOfLateWrites(unable.get(0).connection(), "a connection that was lost");
+                warnOfLateWrites(nodesWithoutKill.get(0).connection(), "a connection that was lost");
             }
         }
-        closedBefore.forEach(closed::remove);
-        return unable;
+        closedBefore.forEach(unfencedClosedWriters::remove);
+        return nodesWithoutKill;
     }
 
     /**
-     * @param replies to {@link #LIST} and {@link #KILL_NONE}
+     * @param replies to {@link #CLIENT_LIST} and {@link #KILL_PROBE}
      * @return false if the node cannot do it
      */
     private boolean killFormerWriters(ServerConnection node, List<Reply> replies, String ownName)
             throws RetryLaterException, InterruptedException {
         for (Reply reply : replies) {
-            if (reply instanceof Reply.Failure failure && failure.isPassing()) {
-                node.accepted(failure, LIST);
+            if (reply instanceof Reply.Failure failure && failure.isTransient()) {
+                node.requireSuccess(failure, CLIENT_LIST);
             }
         }
         boolean showsNames = false;
         boolean mayKill = replies.get(1) instanceof Reply.Count;
-        List<CommandWords> kills = new ArrayList<>();
+        List<RespCommand> kills = new ArrayList<>();
         for (String line : String.valueOf(replies.get(0).string()).split("\n", -1)) {
             Map<String, String> client = ClientLine.fields(line);
             String name = client.get("name");
             String id = client.get("id");
             showsNames |= ownName.equals(name);
-            if (name != null && id != null && ownership.isOfThisCopy(name) && isFormer(name)) {
+            if (name != null && id != null && lease.isOfThisCopy(name) && isFormerWriter(name)) {
                 kills.add(kill(id));
-                if (!mayKill && !name.contains(NUMBERED)) {
+                if (!mayKill && !name.contains(WRITER_NUMBER_SEPARATOR)) {
                     warnOfLateWrites(node, "the connection " + name + " of an older release");
                 }
             }
         }
         if (mayKill) {
-            node.askIn(0, kills, error -> !error.isPassing()); // a connection may be gone already
+            node.callInDatabase(0, kills, error -> !error.isTransient()); // a connection may be gone already
         }
         return mayKill && showsNames;
     }
 
-    private boolean isFormer(String writer) {
-        return !open.contains(writer) && !ownership.membership().isOfOtherMember(writer);
+    private boolean isFormerWriter(String writer) {
+        return !openWriterNames.contains(writer) && !lease.membership().isOfOtherMember(writer);
     }
 
     private void warnOfLateWrites(ServerConnection node, String connection) {
@@ -161,8 +162,8 @@ public final class Fence {
                 + ". Compare the target with lockstep verify once that connection has ended there");
     }
 
-    private static CommandWords kill(String id) {
-        return CommandWords.of("CLIENT", "KILL", "ID", id);
+    private static RespCommand kill(String id) {
+        return RespCommand.of("CLIENT", "KILL", "ID", id);
     }
 
     /** The keys of the fence, which must stay in database 0. */
@@ -171,21 +172,22 @@ public final class Fence {
     }
 
     /** The commands that restore the fence, for the transaction that flushes a node. */
-    List<CommandWords> restoring(TargetNodes primaries, TargetNode primary) {
-        return permits.restoring(primaries, primary, open);
+    List<RespCommand> restoreCommands(TargetNodes primaries, TargetNode primary) {
+        return permits.restoreCommands(primaries, primary, openWriterNames);
     }
 
     /** Revokes all permits of the copy, so that no key of the fence remains. From now on this writer needs none. */
-    public void remove(TargetNodes by) throws RetryLaterException, InterruptedException {
-        by.withRecords().forEach(primary -> primary.link().useEnvelope(null));
-        permits.revoke(by, name -> true);
+    public void revokeAllPermits(TargetNodes currentWriter) throws RetryLaterException, InterruptedException {
+        currentWriter.allWithRecordsNode().forEach(primary -> primary.link().setRequestWrapper(null));
+        permits.revoke(currentWriter, name -> true);
     }
 
-    /** Revokes the permits of this process, which need not be the owner any more. */
-    void leave(CopyContext context) throws RetryLaterException, InterruptedException {
-        if (permits.areGranted()) {
+    /** Revokes the permits of this process, which may have lost the lease. */
+    void revokeOwnPermits(CopyContext context) throws RetryLaterException, InterruptedException {
+        if (permits.hasGranted()) {
             try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
-                permits.revoke(primaries, name -> name.startsWith(ownership.connectionName() + NUMBERED));
+                permits.revoke(
+                        primaries, name -> name.startsWith(lease.connectionNamePrefix() + WRITER_NUMBER_SEPARATOR));
             }
         }
     }

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerLink;
 import io.netty.buffer.ByteBuf;
@@ -14,10 +14,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes a server execute the writes of one connection only while a key, the connection's permit, exists. The senders see the replies
- * that they would get without it. Confined to the connection's event loop.
+ * Wraps the writes of one connection so that the server executes them only while a key, the connection's permit, exists. Deleting that key
+ * fences the connection. The senders see the replies that they would get without the wrapping. Confined to the connection's event loop.
  */
-final class FencedWrites implements ServerLink.Envelope {
+final class FencedWrites implements ServerLink.RequestWrapper {
 
     /* Each write goes in a transaction, and each transaction follows a check of the permit. WATCH alone would not do: it notices a
      * removal only from the time when the server reads it, and a late pipeline is read after the removal. So the check changes the
@@ -25,18 +25,18 @@ final class FencedWrites implements ServerLink.Envelope {
      *
      * It works on the encoded requests, so that no writer can forget it. */
 
-    private static final CommandWords MULTI = CommandWords.of("MULTI");
-    private static final CommandWords EXEC = CommandWords.of("EXEC");
+    private static final RespCommand MULTI = RespCommand.of("MULTI");
+    private static final RespCommand EXEC = RespCommand.of("EXEC");
 
     /** These change nothing, and are frequent or unfit for a transaction. Any other command counts as a write. */
-    private static final Set<String> NO_WRITES = Set.of(
+    private static final Set<String> READ_ONLY_COMMANDS = Set.of(
             "PING INFO SELECT WAIT CLIENT CONFIG CLUSTER COMMAND SCAN TIME HGET PTTL PEXPIRETIME".split(" ", -1));
 
     /** A longer piece of a request is passed on without a copy. */
-    private static final int COPIED_BYTES = 64 << 10;
+    private static final int MAX_COPIED_BYTES = 64 << 10;
 
-    /** What a reply answers. */
-    private enum Answer {
+    /** The kind of request that a reply belongs to. */
+    private enum ReplyKind {
         /** A request of the sender. */
         SENDER,
         /** A command of the check, or an added MULTI. */
@@ -51,82 +51,85 @@ final class FencedWrites implements ServerLink.Envelope {
         WATCHED_EXEC
     }
 
-    private final List<CommandWords> check;
-    private final Consumer<String> close;
-    private final ArrayDeque<Answer> answers = new ArrayDeque<>();
+    private final List<RespCommand> permitCheck;
+    private final Consumer<String> closeConnection;
+    private final ArrayDeque<ReplyKind> expectedReplies = new ArrayDeque<>();
 
-    // Where the requests stand.
-    private long wordsLeft;
+    // State of the request parser.
+    private long argumentsLeft;
     private long bytesLeft;
-    private Answer current = Answer.SENDER;
+    private ReplyKind currentKind = ReplyKind.SENDER;
     private String database = "0";
     private boolean senderWatches;
     private boolean isInTransaction;
 
-    // Where the replies stand.
+    // State of the reply handling.
     private Reply.@Nullable Failure failedCheck;
-    private @Nullable Reply notQueued;
+    private @Nullable Reply queueError;
     private boolean closed;
 
-    /** @param close closes the connection, for a reason */
-    FencedWrites(String permit, Consumer<String> close) {
-        this.check = check(permit);
-        this.close = close;
+    /** @param closeConnection closes the connection, for a reason */
+    FencedWrites(String permit, Consumer<String> closeConnection) {
+        this.permitCheck = checkCommands(permit);
+        this.closeConnection = closeConnection;
     }
 
     /** The commands after which a transaction is executed only if the permit exists, in database 0. */
-    static List<CommandWords> check(String permit) {
+    static List<RespCommand> checkCommands(String permit) {
         return List.of(
-                CommandWords.of("WATCH", permit),
-                CommandWords.of("ZADD", permit, "NX", "0", "permit"),
-                CommandWords.of("ZREMRANGEBYSCORE", permit, "0", "0"));
+                RespCommand.of("WATCH", permit),
+                RespCommand.of("ZADD", permit, "NX", "0", "permit"),
+                RespCommand.of("ZREMRANGEBYSCORE", permit, "0", "0"));
     }
 
     /** The command that creates a permit. */
-    static CommandWords grant(String permit) {
-        return CommandWords.of("ZADD", permit, "1", "permit");
+    static RespCommand grantCommand(String permit) {
+        return RespCommand.of("ZADD", permit, "1", "permit");
     }
 
     @Override
     public Wrapped wrap(ByteBuf requests, Consumer<Reply> receiver) {
-        int before = answers.size();
+        int expectedBefore = expectedReplies.size();
         CompositeByteBuf all = requests.alloc().compositeDirectBuffer(Integer.MAX_VALUE);
         ByteBuf out = requests.alloc().directBuffer();
         while (requests.isReadable()) {
             int from = requests.readerIndex();
             if (isBetweenCommands()) {
-                wordsLeft = header(requests);
-                begin(requests.duplicate(), out);
+                argumentsLeft = readLength(requests);
+                writePrefix(requests.duplicate(), out);
             }
-            skipWords(requests);
+            skipArguments(requests);
             int length = requests.readerIndex() - from;
-            if (length <= COPIED_BYTES) {
+            if (length <= MAX_COPIED_BYTES) {
                 out.writeBytes(requests, from, length);
             } else {
                 all.addComponents(true, out, requests.retainedSlice(from, length));
                 out = requests.alloc().directBuffer();
             }
             if (isBetweenCommands()) {
-                answers.add(current);
-                if (current == Answer.QUEUED) {
-                    add(out, EXEC, Answer.ADDED_EXEC);
+                expectedReplies.add(currentKind);
+                if (currentKind == ReplyKind.QUEUED) {
+                    add(out, EXEC, ReplyKind.ADDED_EXEC);
                 }
             }
         }
         requests.release();
-        return new Wrapped(all.addComponent(true, out), answers.size() - before, reply -> receive(reply, receiver));
+        return new Wrapped(
+                all.addComponent(true, out),
+                expectedReplies.size() - expectedBefore,
+                reply -> receive(reply, receiver));
     }
 
     private boolean isBetweenCommands() {
-        return wordsLeft == 0 && bytesLeft == 0;
+        return argumentsLeft == 0 && bytesLeft == 0;
     }
 
-    /** Writes what must precede the command that has these words. */
-    private void begin(ByteBuf words, ByteBuf out) {
-        String name = word(words).toUpperCase(Locale.ROOT);
-        current = Answer.SENDER;
+    /** Writes what must precede the command with these arguments. */
+    private void writePrefix(ByteBuf arguments, ByteBuf out) {
+        String name = readArgument(arguments).toUpperCase(Locale.ROOT);
+        currentKind = ReplyKind.SENDER;
         switch (name) {
-            case "SELECT" -> database = word(words);
+            case "SELECT" -> database = readArgument(arguments);
             case "WATCH" -> senderWatches = true;
             case "UNWATCH" -> senderWatches = false;
             case "MULTI" -> {
@@ -134,54 +137,54 @@ final class FencedWrites implements ServerLink.Envelope {
                 isInTransaction = true;
             }
             case "EXEC", "DISCARD" -> {
-                current = senderWatches ? Answer.WATCHED_EXEC : Answer.SENDERS_EXEC;
+                currentKind = senderWatches ? ReplyKind.WATCHED_EXEC : ReplyKind.SENDERS_EXEC;
                 isInTransaction = false;
                 senderWatches = false;
             }
             default -> {
                 // Between its WATCH and its MULTI a sender only reads, and an added EXEC would end its watch.
-                if (!isInTransaction && !senderWatches && !NO_WRITES.contains(name)) {
+                if (!isInTransaction && !senderWatches && !READ_ONLY_COMMANDS.contains(name)) {
                     addCheck(out);
-                    add(out, MULTI, Answer.CHECK);
-                    current = Answer.QUEUED;
+                    add(out, MULTI, ReplyKind.CHECK);
+                    currentKind = ReplyKind.QUEUED;
                 }
             }
         }
     }
 
     private void addCheck(ByteBuf out) {
-        boolean isElsewhere = !database.equals("0");
-        if (isElsewhere) {
-            add(out, CommandWords.select(0), Answer.CHECK);
+        boolean needsSelect = !database.equals("0");
+        if (needsSelect) {
+            add(out, RespCommand.select(0), ReplyKind.CHECK);
         }
-        add(out, check.get(0), Answer.CHECK);
-        add(out, check.get(1), Answer.PERMIT);
-        add(out, check.get(2), Answer.CHECK);
-        if (isElsewhere) {
-            add(out, CommandWords.of("SELECT", database), Answer.CHECK);
+        add(out, permitCheck.get(0), ReplyKind.CHECK);
+        add(out, permitCheck.get(1), ReplyKind.PERMIT);
+        add(out, permitCheck.get(2), ReplyKind.CHECK);
+        if (needsSelect) {
+            add(out, RespCommand.of("SELECT", database), ReplyKind.CHECK);
         }
     }
 
-    private void add(ByteBuf out, CommandWords command, Answer answer) {
+    private void add(ByteBuf out, RespCommand command, ReplyKind kind) {
         command.writeTo(out);
-        answers.add(answer);
+        expectedReplies.add(kind);
     }
 
     /** Goes to the end of the command, or of the buffer: a large value comes in several. */
-    private void skipWords(ByteBuf in) {
+    private void skipArguments(ByteBuf in) {
         while (in.isReadable() && !isBetweenCommands()) {
             if (bytesLeft == 0) {
-                bytesLeft = header(in) + 2;
-                wordsLeft--;
+                bytesLeft = readLength(in) + 2;
+                argumentsLeft--;
             }
-            int here = (int) Math.min(bytesLeft, in.readableBytes());
-            in.skipBytes(here);
-            bytesLeft -= here;
+            int skipped = (int) Math.min(bytesLeft, in.readableBytes());
+            in.skipBytes(skipped);
+            bytesLeft -= skipped;
         }
     }
 
     /** Reads a line such as {@code $3}, which no sender divides between buffers. */
-    private static long header(ByteBuf in) {
+    private static long readLength(ByteBuf in) {
         in.skipBytes(1);
         long number = 0;
         for (byte digit = in.readByte(); digit != '\r'; digit = in.readByte()) {
@@ -191,47 +194,47 @@ final class FencedWrites implements ServerLink.Envelope {
         return number;
     }
 
-    private static String word(ByteBuf in) {
-        String word =
-                in.readCharSequence((int) header(in), StandardCharsets.US_ASCII).toString();
+    private static String readArgument(ByteBuf in) {
+        String argument = in.readCharSequence((int) readLength(in), StandardCharsets.US_ASCII)
+                .toString();
         in.skipBytes(2);
-        return word;
+        return argument;
     }
 
     private void receive(Reply reply, Consumer<Reply> receiver) {
-        Answer answer = answers.remove();
+        ReplyKind kind = expectedReplies.remove();
         if (closed) {
             return;
         }
-        switch (answer) {
+        switch (kind) {
             case SENDER -> receiver.accept(reply);
             case CHECK, PERMIT -> {
                 if (reply instanceof Reply.Failure failure && failedCheck == null) {
                     failedCheck = failure;
-                } else if (answer == Answer.PERMIT && reply.number(0) > 0) {
+                } else if (kind == ReplyKind.PERMIT && reply.number(0) > 0) {
                     closeWithoutPermit();
                 }
             }
-            case QUEUED -> notQueued = reply.equals(Reply.Status.QUEUED) ? null : reply;
+            case QUEUED -> queueError = reply.equals(Reply.Status.QUEUED) ? null : reply;
             case ADDED_EXEC, SENDERS_EXEC -> {
-                Reply instead = notQueued;
-                notQueued = null;
-                if (instead != null) {
-                    end(instead, receiver);
+                Reply error = queueError;
+                queueError = null;
+                if (error != null) {
+                    deliver(error, receiver);
                 } else if (reply instanceof Reply.Nil) {
                     closeWithoutPermit();
                 } else {
-                    end(
-                            answer == Answer.ADDED_EXEC && reply instanceof Reply.Many ? reply.element(0) : reply,
+                    deliver(
+                            kind == ReplyKind.ADDED_EXEC && reply instanceof Reply.Many ? reply.element(0) : reply,
                             receiver);
                 }
             }
-            case WATCHED_EXEC -> end(reply, receiver);
+            case WATCHED_EXEC -> deliver(reply, receiver);
         }
     }
 
     /** A server that refuses the check mostly refuses the write too, and the sender knows best what that refusal means. */
-    private void end(Reply result, Consumer<Reply> receiver) {
+    private void deliver(Reply result, Consumer<Reply> receiver) {
         Reply.Failure failure = failedCheck;
         failedCheck = null;
         receiver.accept(result);
@@ -244,8 +247,8 @@ final class FencedWrites implements ServerLink.Envelope {
         close("it has no permit to write any more; another process has taken over, or the target was emptied");
     }
 
-    private void close(String why) {
+    private void close(String reason) {
         closed = true;
-        close.accept(why);
+        closeConnection.accept(reason);
     }
 }

@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import java.util.Objects;
@@ -12,16 +12,21 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Takes the target's lease for this process, and renews it on a thread of its own. */
+/**
+ * Acquires the target's lease (an expiring key that admits one writing process), and renews it on a background thread.
+ *
+ * <p>A copy may be split among several processes, its members, by a slot assignment stored in the target. A single process ends such an
+ * assignment before it writes.
+ */
 public final class LeaseKeeper implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
-    private static final long RENEW_MILLIS = 2_000;
+    private static final long RENEW_INTERVAL_MILLIS = 2_000;
 
     private final CopyContext context;
     private final Thread thread;
-    private CopyRecord storedRecord = CopyRecord.NOTHING;
-    private @Nullable Deal deal;
+    private CopyRecord storedRecord = CopyRecord.EMPTY;
+    private @Nullable SlotAssignment assignment;
     private @Nullable TargetNode primary;
     private volatile @Nullable RuntimeException failure;
 
@@ -35,11 +40,12 @@ public final class LeaseKeeper implements AutoCloseable {
     public static LeaseKeeper start(CopyContext context) throws InterruptedException {
         LeaseKeeper keeper = new LeaseKeeper(context);
         try {
-            keeper.take();
+            keeper.acquire();
             keeper.thread.start();
             CopyOptions options = context.options();
-            if (options.member.isOnly() && options.dealsFor == null) { // a member may find a deal that it can join
-                keeper.endDeal();
+            // a member may find an assignment that it can join
+            if (options.member.isOnly() && options.assigningMember == null) {
+                keeper.endAssignment();
             }
         } catch (RetryLaterException e) {
             keeper.close();
@@ -51,51 +57,52 @@ public final class LeaseKeeper implements AutoCloseable {
         return keeper;
     }
 
-    private void take() throws RetryLaterException, InterruptedException {
-        ServerConnection node = node();
-        context.ownership().acquire(node);
-        context.ownership().keep(node, runIds());
-        byte[] own =
-                node.ask("DUMP", context.own().epoch(context.options().member)).bytes();
-        if (own == null) {
+    private void acquire() throws RetryLaterException, InterruptedException {
+        ServerConnection node = connection();
+        context.lease().acquire(node);
+        context.lease().renewAndTrackServers(node, runIds());
+        byte[] samplePayload = node.call("DUMP", context.metadataKeys().leaseEpochKey(context.options().member))
+                .bytes();
+        if (samplePayload == null) {
             throw new RetryLaterException("what was written there is gone again");
         }
-        context.setFacts(TargetFacts.ask(node, context.target().isSharded(), own));
-        context.ownership().register().forgetIfDropped(node);
-        deal = Deal.read(node, context.own());
+        context.setFacts(TargetFacts.query(node, context.target().isSharded(), samplePayload));
+        context.lease().registry().deleteRecordsIfUnregistered(node);
+        assignment = SlotAssignment.read(node, context.metadataKeys());
         readRecord(node);
     }
 
     private void readRecord(ServerConnection node) throws RetryLaterException, InterruptedException {
-        storedRecord = TargetStore.storedRecord(node, context.own()).of(context.options().member);
+        storedRecord = TargetStore.readCopyRecord(node, context.metadataKeys()).forMember(context.options().member);
     }
 
     /**
-     * Ends the deal that the target had when the lease of the whole copy was taken, and reads what its members have recorded since.
+     * Ends the slot assignment that the target had when the lease of the whole copy was acquired, and reads what its members have recorded
+     * since.
      *
-     * @throws OperatorNeededException if a member is at work; the message names it
+     * @throws OperatorNeededException if a member is still running; the message names it
      */
-    public void endDeal() throws RetryLaterException, InterruptedException {
-        if (deal != null && !deal.isEnded()) {
-            context.ownership().membership().endDeal(context, deal);
+    public void endAssignment() throws RetryLaterException, InterruptedException {
+        if (assignment != null && !assignment.isEnded()) {
+            context.lease().membership().endAssignment(context, assignment);
             try (TargetNode records = context.connectToRecords()) { // the renewals have the other connection
                 readRecord(records.connection());
             }
         }
     }
 
-    /** Whether the target had a deal, also an ended one, when the lease was taken. */
-    public boolean foundDeal() {
-        return deal != null;
+    /** Whether the target had a slot assignment, even an ended one, when the lease was acquired. */
+    public boolean hadAssignment() {
+        return assignment != null;
     }
 
-    private ServerConnection node() throws RetryLaterException, InterruptedException {
-        TargetNode now = primary;
-        if (now == null || now.link().isLost()) {
-            now = context.connectToRecords();
-            primary = now;
+    private ServerConnection connection() throws RetryLaterException, InterruptedException {
+        TargetNode current = primary;
+        if (current == null || current.link().isLost()) {
+            current = context.connectToRecords();
+            primary = current;
         }
-        return now.connection();
+        return current.connection();
     }
 
     private Set<String> runIds() {
@@ -113,7 +120,7 @@ public final class LeaseKeeper implements AutoCloseable {
         }
     }
 
-    /** The target's record of a copy when the lease was taken, or when the deal was ended. */
+    /** The copy's stored state as of when the lease was acquired, or when the slot assignment was ended. */
     public CopyRecord storedRecord() {
         return storedRecord;
     }
@@ -121,8 +128,8 @@ public final class LeaseKeeper implements AutoCloseable {
     private void renewUntilStopped() {
         while (!Thread.currentThread().isInterrupted()) {
             try {
-                Thread.sleep(RENEW_MILLIS);
-                context.ownership().keep(node(), runIds());
+                Thread.sleep(RENEW_INTERVAL_MILLIS);
+                context.lease().renewAndTrackServers(connection(), runIds());
             } catch (RetryLaterException e) {
                 LOG.info("The lease of the target could not be prolonged: {}", e.getMessage());
                 disconnect();
@@ -136,10 +143,10 @@ public final class LeaseKeeper implements AutoCloseable {
     }
 
     /** @throws RuntimeException if this process has lost the lease */
-    public void throwFailure() {
-        RuntimeException why = failure;
-        if (why != null) {
-            throw why;
+    public void throwIfFailed() {
+        RuntimeException cause = failure;
+        if (cause != null) {
+            throw cause;
         }
     }
 
@@ -155,8 +162,8 @@ public final class LeaseKeeper implements AutoCloseable {
         try {
             thread.join(context.timeout().toMillis());
             if (primary != null) {
-                context.ownership().release(node());
-                context.fence().leave(context);
+                context.lease().release(connection());
+                context.fence().revokeOwnPermits(context);
             }
         } catch (RetryLaterException | RuntimeException e) {
             LOG.info("The lease of the target ends by itself: {}", e.getMessage());

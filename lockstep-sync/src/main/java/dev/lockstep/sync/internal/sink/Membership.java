@@ -1,158 +1,178 @@
 package dev.lockstep.sync.internal.sink;
 
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Lets either the members of one {@link Deal} write to a target, or a single process, but never both. Thread-safe. */
+/**
+ * Ensures that a target is written either by a single process, or by the members of one {@link SlotAssignment} (several processes that each copy some
+ * slots), but never by both. Thread-safe.
+ */
 public final class Membership {
-    /* Each member has its own lease, which is valid only while the target stores the member's deal. The process that holds the lease of
-     * the whole copy may end the deal once all members' leases have expired. If a member was only frozen, its next renewal then fails,
-     * and the Fence blocks the writes that it has sent. */
+    /* Each member has its own lease, which is valid only while the target stores the member's assignment. The process that holds the lease
+     * of the whole copy may end the assignment once all members' leases have expired. If a member was only frozen, its next renewal then
+     * fails, and the Fence blocks the writes that it has sent. */
 
     private final CopyOptions options;
-    private final OwnKeys own;
-    private volatile boolean outlivesDeal;
+    private final MetadataKeys metadataKeys;
+    private volatile boolean outlivesAssignment;
 
     Membership(CopyOptions options) {
         this.options = options;
-        this.own = options.selection.own();
+        this.metadataKeys = options.selection.metadataKeys();
     }
 
     /** The part of a connection's name that says whose it is; empty unless this process is a member. */
-    String label() {
-        return options.deal == null ? "" : "deal." + options.deal.id() + "." + options.member.index() + ".";
+    String connectionLabel() {
+        return options.assignment == null ? "" : "deal." + options.assignment.id() + "." + options.member.index() + ".";
     }
 
     /** Whether a connection of this copy belongs to another member, which works beside this one. */
-    boolean isOfOtherMember(String connection) {
-        return options.deal != null
-                && !outlivesDeal
-                && connection.contains("deal." + options.deal.id() + ".")
-                && !connection.contains(label());
+    boolean isOfOtherMember(String connectionName) {
+        return options.assignment != null
+                && !outlivesAssignment
+                && connectionName.contains("deal." + options.assignment.id() + ".")
+                && !connectionName.contains(connectionLabel());
     }
 
-    /** For the member that removes the deal at a cut-over. It then goes on without it, and may shut out the others. */
-    public void outliveDeal(boolean outlives) {
-        outlivesDeal = outlives;
+    /** Set by the member that removes the assignment at a cut-over. It then continues without it, and may fence the others. */
+    public void setOutlivesAssignment(boolean outlives) {
+        outlivesAssignment = outlives;
     }
 
-    /** Whether this process is a member, and the server has its deal. */
-    boolean findsDeal(ServerConnection node) throws RetryLaterException, InterruptedException {
-        return options.deal != null && options.deal.equals(Deal.read(node, own));
+    /** Whether this process is a member, and the server stores its assignment. */
+    boolean isAssignmentStored(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return options.assignment != null && options.assignment.equals(SlotAssignment.read(node, metadataKeys));
     }
 
     /**
-     * Why this process may not write any more; null if it may. Restores a member's deal in a target that was emptied.
+     * Why this process may not write any more; null if it may. Restores a member's assignment in a target that was emptied.
      *
-     * @param leaseWasGone whether members may have begun in place of a single process
+     * @param leaseWasGone whether members may have started in place of a single process
      */
     @Nullable
-    String objection(ServerConnection node, boolean leaseWasGone) throws RetryLaterException, InterruptedException {
-        Deal mine = options.deal;
-        if (outlivesDeal || (mine == null && !leaseWasGone)) {
+    String rejectionReason(ServerConnection node, boolean leaseWasGone)
+            throws RetryLaterException, InterruptedException {
+        SlotAssignment ownAssignment = options.assignment;
+        if (outlivesAssignment || (ownAssignment == null && !leaseWasGone)) {
             return null;
         }
-        Deal stored = Deal.read(node, own);
-        if (mine == null) {
+        SlotAssignment stored = SlotAssignment.read(node, metadataKeys);
+        if (ownAssignment == null) {
             return stored == null || stored.isEnded()
                     ? null
-                    : "This process no longer copies to the target: " + stored.count() + " members do";
+                    : "This process no longer copies to the target: " + stored.memberCount() + " members do";
         }
         if (stored == null) {
-            String handedOver = CutOverMark.objection(CutOverMark.read(node), options);
-            if (handedOver != null) {
-                return handedOver;
+            String cutOverRejection = CutOverMark.rejectionReason(CutOverMark.read(node), options);
+            if (cutOverRejection != null) {
+                return cutOverRejection;
             }
-            // A process that ends a deal leaves an epoch. If that is gone too, the target was emptied.
-            if (node.ask("GET", own.epoch()).bytes() == null) {
-                write(node, mine, "NX");
-                stored = Deal.read(node, own);
+            // A process that ends an assignment leaves the lease's epoch counter. If that is gone too, the target was
+            // emptied.
+            if (node.call("GET", metadataKeys.leaseEpochKey()).bytes() == null) {
+                write(node, ownAssignment, "NX");
+                stored = SlotAssignment.read(node, metadataKeys);
             }
         }
-        return mine.equals(stored)
+        return ownAssignment.equals(stored)
                 ? null
                 : "Member " + options.member + " no longer copies to the target: another process has taken the copy"
                         + " over, or has ended it. Start it again if the copy is to go on";
     }
 
-    /** Stores a new deal. The caller has the lease of the whole copy, and has ended the deal before. */
-    public void begin(ServerConnection node, Deal deal) throws RetryLaterException, InterruptedException {
-        write(node, deal);
-    }
-
-    private void write(ServerConnection node, Deal deal, String... condition)
+    /** Stores a new assignment. The caller holds the lease of the whole copy, and has ended the previous assignment. */
+    public void storeAssignment(ServerConnection node, SlotAssignment assignment)
             throws RetryLaterException, InterruptedException {
-        List<String> set = new ArrayList<>(List.of("SET", own.deal(), deal.toString()));
+        write(node, assignment);
+    }
+
+    private void write(ServerConnection node, SlotAssignment assignment, String... condition)
+            throws RetryLaterException, InterruptedException {
+        List<String> set = new ArrayList<>(List.of("SET", metadataKeys.slotAssignmentKey(), assignment.toString()));
         set.addAll(List.of(condition));
-        node.askInTransaction(CommandWords.of(set.toArray(String[]::new)), format(CopyRecord.WITH_MEMBERS));
+        node.callInTransaction(
+                RespCommand.of(set.toArray(String[]::new)), setFormatCommand(CopyRecord.FORMAT_WITH_MEMBERS));
     }
 
-    /** Removes a deal that has ended, so that a single process of any release can go on. */
-    public void remove(ServerConnection node) throws RetryLaterException, InterruptedException {
-        node.askInTransaction(CommandWords.of("DEL", own.deal()), format(CopyRecord.WITHOUT_MEMBERS));
+    /** Removes an ended assignment, so that a single process of any release can continue. */
+    public void removeAssignment(ServerConnection node) throws RetryLaterException, InterruptedException {
+        node.callInTransaction(
+                RespCommand.of("DEL", metadataKeys.slotAssignmentKey()),
+                setFormatCommand(CopyRecord.FORMAT_WITHOUT_MEMBERS));
     }
 
-    private CommandWords format(int format) {
-        return CommandWords.of("HSET", own.records(), CopyRecord.FORMAT, Integer.toString(format));
+    private RespCommand setFormatCommand(int format) {
+        return RespCommand.of("HSET", metadataKeys.recordsKey(), CopyRecord.FORMAT_FIELD, Integer.toString(format));
     }
 
     /**
-     * Ends the target's deal. Waits for the end of leases that are not being renewed. The caller has the lease of the whole
+     * Ends the target's assignment. Waits for the expiry of leases that are not being renewed. The caller holds the lease of the whole
      * copy.
      *
-     * @throws OperatorNeededException if a member is at work; the message names it
+     * @throws OperatorNeededException if a member is still running; the message names it
      */
-    void endDeal(CopyContext context, Deal deal) throws RetryLaterException, InterruptedException {
-        try (TargetNode records = context.connectToRecords()) { // one that shuts nobody out
-            awaitEndOfLeases(records.connection(), deal);
+    void endAssignment(CopyContext context, SlotAssignment assignment)
+            throws RetryLaterException, InterruptedException {
+        try (TargetNode records = context.connectToRecords()) { // this connection fences no other writer
+            awaitLeaseExpiry(records.connection(), assignment);
         }
         try (TargetNodes primaries = context.connect()) {
-            ReplicaWait replicated = ReplicaWait.by(primaries, context);
-            primaries.records().ask("SET", own.deal(), deal.ended().toString());
-            primaries.records().ask(removingLeases(deal));
-            replicated.await();
+            ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+            primaries
+                    .recordsConnection()
+                    .call(
+                            "SET",
+                            metadataKeys.slotAssignmentKey(),
+                            assignment.asEnded().toString());
+            primaries.recordsConnection().call(deleteLeasesCommand(assignment));
+            replicaWait.await();
         }
     }
 
     /** The command that deletes the leases and the epochs of all members. */
-    public CommandWords removingLeases(Deal deal) {
+    public RespCommand deleteLeasesCommand(SlotAssignment assignment) {
         List<String> words = new ArrayList<>(List.of("DEL"));
-        deal.members().forEach(member -> words.addAll(List.of(own.owner(member), own.epoch(member))));
-        return CommandWords.of(words.toArray(String[]::new));
+        assignment
+                .members()
+                .forEach(member ->
+                        words.addAll(List.of(metadataKeys.leaseOwnerKey(member), metadataKeys.leaseEpochKey(member))));
+        return RespCommand.of(words.toArray(String[]::new));
     }
 
-    private void awaitEndOfLeases(ServerConnection node, Deal deal) throws RetryLaterException, InterruptedException {
-        List<Member> members = deal.members();
-        List<LeaseWatch> watches =
-                members.stream().map(member -> new LeaseWatch()).toList();
+    private void awaitLeaseExpiry(ServerConnection node, SlotAssignment assignment)
+            throws RetryLaterException, InterruptedException {
+        List<Member> members = assignment.members();
+        List<LeaseRenewalDetector> renewalDetectors =
+                members.stream().map(member -> new LeaseRenewalDetector()).toList();
         while (true) {
-            List<Reply> times = node.askIn(
+            List<Reply> ttlReplies = node.callInDatabase(
                     0,
                     members.stream()
-                            .map(member -> CommandWords.of("PTTL", own.owner(member)))
+                            .map(member -> RespCommand.of("PTTL", metadataKeys.leaseOwnerKey(member)))
                             .toList(),
                     error -> false);
             boolean isHeld = false;
             for (int i = 0; i < members.size(); i++) {
-                long left = times.get(i).number(0);
-                if (watches.get(i).isRenewed(left)) {
-                    String holder = node.ask("GET", own.owner(members.get(i))).string();
-                    throw new OperatorNeededException(refusal(deal, String.valueOf(holder), options));
+                long millisLeft = ttlReplies.get(i).number(0);
+                if (renewalDetectors.get(i).isRenewed(millisLeft)) {
+                    String holder = node.call("GET", metadataKeys.leaseOwnerKey(members.get(i)))
+                            .string();
+                    throw new OperatorNeededException(conflictMessage(assignment, String.valueOf(holder), options));
                 }
-                isHeld |= left >= 0;
+                isHeld |= millisLeft >= 0;
             }
             if (!isHeld) {
                 return;
             }
-            Thread.sleep(LeaseWatch.POLL_MILLIS);
+            Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
         }
     }
 
@@ -161,24 +181,25 @@ public final class Membership {
      *
      * @return why a process with these options cannot begin beside the members that have a lease; null if it can
      */
-    public static @Nullable String obstacle(ServerConnection node, CopyOptions options, boolean isSameSource)
+    public static @Nullable String findConflict(ServerConnection node, CopyOptions options, boolean isSameSource)
             throws RetryLaterException, InterruptedException {
-        OwnKeys own = options.selection.own();
-        Deal deal = Deal.read(node, own);
-        if (deal == null || (isSameSource && deal.difference(options.member, options) == null)) {
+        MetadataKeys metadataKeys = options.selection.metadataKeys();
+        SlotAssignment assignment = SlotAssignment.read(node, metadataKeys);
+        if (assignment == null || (isSameSource && assignment.describeMismatch(options.member, options) == null)) {
             return null;
         }
-        for (Member member : deal.members()) {
-            String holder = node.ask("GET", own.owner(member)).string();
+        for (Member member : assignment.members()) {
+            String holder = node.call("GET", metadataKeys.leaseOwnerKey(member)).string();
             if (holder != null) {
-                return refusal(deal, holder, options);
+                return conflictMessage(assignment, holder, options);
             }
         }
         return null;
     }
 
-    private static String refusal(Deal deal, String holder, CopyOptions options) {
-        String difference = deal.difference(options.dealsFor == null ? options.member : options.dealsFor, options);
+    private static String conflictMessage(SlotAssignment assignment, String holder, CopyOptions options) {
+        String difference = assignment.describeMismatch(
+                options.assigningMember == null ? options.member : options.assigningMember, options);
         return "The " + holder + " copies to this target " + (difference == null ? "from another source" : difference)
                 + ". Give all members the same options. To change them, or to write there in another way, stop all"
                 + " members first";

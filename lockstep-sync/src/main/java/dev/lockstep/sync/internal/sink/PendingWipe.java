@@ -4,7 +4,10 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
-/** The wipe with which a new copy begins. It waits for the copier, so that a copy that is refused leaves the data. Thread-safe. */
+/**
+ * Defers the flush of the target ({@code --existing wipe}) until the copy is about to write, so that a copy that fails its checks leaves
+ * the data intact. Thread-safe.
+ */
 public final class PendingWipe {
 
     /** May be run again after it has failed. */
@@ -14,20 +17,20 @@ public final class PendingWipe {
     }
 
     private final ReentrantLock lock = new ReentrantLock();
-    private volatile @Nullable Wipe due;
+    private volatile @Nullable Wipe pending;
 
     public void request(Wipe wipe) {
-        due = wipe;
+        pending = wipe;
     }
 
     /** Must precede each shard's first record and first key. Returns when the target has been wiped, by whichever thread. */
-    public void runIfDue(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+    public void runIfPending(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         lock.lockInterruptibly();
         try {
-            Wipe wipe = due;
+            Wipe wipe = pending;
             if (wipe != null) {
                 wipe.run(primaries);
-                due = null;
+                pending = null;
             }
         } finally {
             lock.unlock();

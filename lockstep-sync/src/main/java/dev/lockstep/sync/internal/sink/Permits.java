@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -16,19 +16,22 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Grants and revokes the keys without which {@link FencedWrites} are not executed. Thread-safe. */
+/**
+ * Grants and revokes permits: keys in the target that fence writers where CLIENT KILL is refused. {@link FencedWrites} makes each write of
+ * a connection conditional on its permit, so deleting the key blocks that writer. Thread-safe.
+ */
 final class Permits {
 
     /* A writer has one permit on each node that cannot kill connections. A hash lists it before it exists and until it is gone, so a
      * successor finds it in whichever slot it is. */
 
-    private final OwnKeys own;
+    private final MetadataKeys metadataKeys;
 
-    /** The permits that this process has asked for and not revoked, with their writers. */
-    private final Map<String, String> granted = new ConcurrentHashMap<>();
+    /** The permits that this process has requested and not revoked. */
+    private final Map<String, String> writerByPermit = new ConcurrentHashMap<>();
 
-    Permits(OwnKeys own) {
-        this.own = own;
+    Permits(MetadataKeys metadataKeys) {
+        this.metadataKeys = metadataKeys;
     }
 
     /**
@@ -38,63 +41,70 @@ final class Permits {
      * @return why the node cannot do that; null if it can
      */
     @Nullable
-    String require(TargetNodes primaries, TargetNode primary, String writer)
+    String enforce(TargetNodes primaries, TargetNode primary, String writer)
             throws RetryLaterException, InterruptedException {
-        String permit = own.permit(primaries.lastSlotOf(primary), writer); // a resharding takes the first slots
-        String refusal = tryWithout(permit, primaries, primary);
+        String permit =
+                metadataKeys.permitKey(primaries.lastSlotOf(primary), writer); // a resharding takes the first slots
+        String refusal = probeAbort(permit, primaries, primary);
         if (refusal != null) {
             return refusal;
         }
-        granted.put(permit, writer);
-        primaries.records().ask(listing(permit, writer));
-        primary.connection().ask(FencedWrites.grant(permit));
-        for (TargetNode each : primaries.withRecords()) {
-            if (each.node().equals(primary.node())) {
-                each.link().useEnvelope(new FencedWrites(permit, each.link()::broken));
+        writerByPermit.put(permit, writer);
+        primaries.recordsConnection().call(registerCommand(permit, writer));
+        primary.connection().call(FencedWrites.grantCommand(permit));
+        for (TargetNode each : primaries.allWithRecordsNode()) {
+            if (each.address().equals(primary.address())) {
+                each.link().setRequestWrapper(new FencedWrites(permit, each.link()::abort));
             }
         }
         return null;
     }
 
-    /** A transaction without a permit must be aborted, also one for another slot, which a proxy may send elsewhere. */
-    private @Nullable String tryWithout(String permit, TargetNodes primaries, TargetNode primary)
+    /**
+     * Tests that a transaction without a permit is aborted, even one for another slot, which a proxy may send elsewhere. Returns the
+     * problem, or null.
+     */
+    private @Nullable String probeAbort(String permit, TargetNodes primaries, TargetNode primary)
             throws RetryLaterException, InterruptedException {
-        List<CommandWords> trial = new ArrayList<>(FencedWrites.check(permit));
-        String key = own.checkpoints(primaries.isSharded() ? primaries.slotOf(primary) : 1);
-        trial.addAll(List.of(CommandWords.of("MULTI"), CommandWords.of("HGET", key, "trial"), CommandWords.of("EXEC")));
+        List<RespCommand> probe = new ArrayList<>(FencedWrites.checkCommands(permit));
+        String key = metadataKeys.checkpointKey(primaries.isSharded() ? primaries.anySlotOf(primary) : 1);
+        probe.addAll(List.of(RespCommand.of("MULTI"), RespCommand.of("HGET", key, "trial"), RespCommand.of("EXEC")));
         ServerConnection node = primary.connection();
-        List<Reply> replies = node.askAll(trial);
+        List<Reply> replies = node.callAll(probe);
         for (int i = 0; i < replies.size(); i++) {
             if (replies.get(i) instanceof Reply.Failure failure) {
-                if (failure.isPassing()) {
-                    node.accepted(failure, trial.get(i));
+                if (failure.isTransient()) {
+                    node.requireSuccess(failure, probe.get(i));
                 }
-                node.askAll(List.of(CommandWords.of("UNWATCH"), CommandWords.of("UNLINK", permit)));
-                return "it refuses " + trial.get(i).name() + " too";
+                node.callAll(List.of(RespCommand.of("UNWATCH"), RespCommand.of("UNLINK", permit)));
+                return "it refuses " + probe.get(i).name() + " too";
             }
         }
         return replies.get(replies.size() - 1) instanceof Reply.Nil ? null : "its WATCH does not abort a transaction";
     }
 
-    private CommandWords listing(String permit, String writer) {
-        return CommandWords.of("HSET", own.permits(), permit, writer);
+    private RespCommand registerCommand(String permit, String writer) {
+        return RespCommand.of("HSET", metadataKeys.permitRegistryKey(), permit, writer);
     }
 
     /** Revokes the permits of the writers with these names. */
     void revoke(TargetNodes primaries, Predicate<String> writers) throws RetryLaterException, InterruptedException {
-        ServerConnection records = primaries.records();
-        Map<String, String> all = new HashMap<>(granted); // the node with the list may have lost it
+        ServerConnection records = primaries.recordsConnection();
+        Map<String, String> all = new HashMap<>(writerByPermit); // the node with the list may have lost it
         // A load's user may lack HGETALL, which its own check explains better.
-        records.askIn(0, List.of(CommandWords.of("HGETALL", own.permits())), error -> !error.isPassing())
+        records.callInDatabase(
+                        0,
+                        List.of(RespCommand.of("HGETALL", metadataKeys.permitRegistryKey())),
+                        error -> !error.isTransient())
                 .get(0)
                 .fields()
                 .forEach((permit, writer) -> all.put(permit, String.valueOf(writer.string())));
         for (Map.Entry<String, String> each : all.entrySet()) {
             String permit = each.getKey();
-            if (permit.startsWith(own.prefix()) && writers.test(each.getValue())) {
-                primaries.of(slotOf(permit)).connection().ask("UNLINK", permit);
-                records.ask("HDEL", own.permits(), permit);
-                granted.remove(permit);
+            if (permit.startsWith(metadataKeys.prefix()) && writers.test(each.getValue())) {
+                primaries.nodeOf(slotOf(permit)).connection().call("UNLINK", permit);
+                records.call("HDEL", metadataKeys.permitRegistryKey(), permit);
+                writerByPermit.remove(permit);
             }
         }
     }
@@ -103,28 +113,28 @@ final class Permits {
         return KeySlot.of(permit.getBytes(StandardCharsets.UTF_8));
     }
 
-    boolean areGranted() {
-        return !granted.isEmpty();
+    boolean hasGranted() {
+        return !writerByPermit.isEmpty();
     }
 
     /** The keys that this process has for its permits; none if it has none. */
     List<String> keys() {
-        List<String> keys = new ArrayList<>(granted.keySet());
+        List<String> keys = new ArrayList<>(writerByPermit.keySet());
         if (!keys.isEmpty()) {
-            keys.add(own.permits());
+            keys.add(metadataKeys.permitRegistryKey());
         }
         return keys;
     }
 
     /** The commands that restore the permits of these writers, for the transaction that flushes a node. */
-    List<CommandWords> restoring(TargetNodes primaries, TargetNode primary, Set<String> writers) {
-        List<CommandWords> commands = new ArrayList<>();
-        granted.forEach((permit, writer) -> {
+    List<RespCommand> restoreCommands(TargetNodes primaries, TargetNode primary, Set<String> writers) {
+        List<RespCommand> commands = new ArrayList<>();
+        writerByPermit.forEach((permit, writer) -> {
             if (writers.contains(writer) && primaries.owns(primary, slotOf(permit))) {
-                commands.add(FencedWrites.grant(permit));
+                commands.add(FencedWrites.grantCommand(permit));
             }
             if (primaries.owns(primary, 0)) {
-                commands.add(listing(permit, writer));
+                commands.add(registerCommand(permit, writer));
             }
         });
         return commands;

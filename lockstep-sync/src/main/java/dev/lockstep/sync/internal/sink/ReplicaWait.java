@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.topology.Shard;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,8 +25,8 @@ public final class ReplicaWait {
     private final CopyContext context;
     private final List<TargetNode> primaries;
 
-    private final List<CompletableFuture<Reply>> asked = new ArrayList<>();
-    private final List<Integer> wanted = new ArrayList<>();
+    private final List<CompletableFuture<Reply>> pendingWaits = new ArrayList<>();
+    private final List<Integer> requiredAcks = new ArrayList<>();
 
     private ReplicaWait(CopyContext context, List<TargetNode> primaries) {
         this.context = context;
@@ -34,37 +34,37 @@ public final class ReplicaWait {
     }
 
     /** Writes one key on each connection, so that WAIT covers them all. */
-    public static ReplicaWait by(TargetNodes primaries, CopyContext context)
+    public static ReplicaWait create(TargetNodes primaries, CopyContext context)
             throws RetryLaterException, InterruptedException {
-        List<TargetNode> all = primaries.withRecords();
-        ServerConnection.askEach(
+        List<TargetNode> all = primaries.allWithRecordsNode();
+        ServerConnection.callEach(
                 all.stream().map(TargetNode::connection).toList(),
-                i -> CommandWords.of("SET", context.own().waitMarker(primaries.slotOf(all.get(i))), "1"));
+                i -> RespCommand.of("SET", context.metadataKeys().waitMarkerKey(primaries.anySlotOf(all.get(i))), "1"));
         return new ReplicaWait(context, all);
     }
 
-    /** Deletes the keys that {@link #by} writes. */
+    /** Deletes the keys that {@link #create} writes. */
     public static void removeMarkers(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         List<TargetNode> all = primaries.all();
-        ServerConnection.askEach(
+        ServerConnection.callEach(
                 all.stream().map(TargetNode::connection).toList(),
-                i -> CommandWords.of("DEL", primaries.own().waitMarker(primaries.slotOf(all.get(i)))));
+                i -> RespCommand.of("DEL", primaries.metadataKeys().waitMarkerKey(primaries.anySlotOf(all.get(i)))));
     }
 
     /** Sends WAIT, unless one is outstanding. */
-    public void ask() {
-        if (asked.isEmpty()) {
+    public void sendWait() {
+        if (pendingWaits.isEmpty()) {
             for (TargetNode primary : primaries) {
                 int replicas = replicasOf(primary);
-                wanted.add(replicas);
-                asked.add(primary.link().call(CommandWords.of("WAIT", Integer.toString(replicas), WAIT_MILLIS)));
+                requiredAcks.add(replicas);
+                pendingWaits.add(primary.link().call(RespCommand.of("WAIT", Integer.toString(replicas), WAIT_MILLIS)));
             }
         }
     }
 
     /** How many replicas of a primary can be expected to acknowledge what it has. */
     private int replicasOf(TargetNode primary) {
-        Shard shard = context.target().shardOf(primary.node());
+        Shard shard = context.target().shardOf(primary.address());
         return shard == null
                 ? 0
                 : (int) shard.replicas().stream()
@@ -73,36 +73,36 @@ public final class ReplicaWait {
                         .count();
     }
 
-    public boolean isAsked() {
-        return !asked.isEmpty();
+    public boolean isPending() {
+        return !pendingWaits.isEmpty();
     }
 
     public boolean isAnswered() {
-        return asked.stream().allMatch(CompletableFuture::isDone);
+        return pendingWaits.stream().allMatch(CompletableFuture::isDone);
     }
 
     /** Consumes the replies; true if the replicas hold everything that was written before the WAIT. */
-    public boolean take() {
-        boolean all = true;
-        for (int i = 0; i < asked.size(); i++) {
-            all &= !asked.get(i).isCompletedExceptionally()
-                    && holds(asked.get(i).join(), wanted.get(i), primaries.get(i));
+    public boolean consumeReplies() {
+        boolean allAcknowledged = true;
+        for (int i = 0; i < pendingWaits.size(); i++) {
+            allAcknowledged &= !pendingWaits.get(i).isCompletedExceptionally()
+                    && isAcknowledged(pendingWaits.get(i).join(), requiredAcks.get(i), primaries.get(i));
         }
-        asked.clear();
-        wanted.clear();
-        return all;
+        pendingWaits.clear();
+        requiredAcks.clear();
+        return allAcknowledged;
     }
 
     /** A service may refuse WAIT, which matters only if it shows replicas. */
-    private static boolean holds(Reply reply, int replicas, TargetNode primary) {
+    private static boolean isAcknowledged(Reply reply, int replicas, TargetNode primary) {
         if (!(reply instanceof Reply.Failure failure)
-                || failure.isPassing()
+                || failure.isTransient()
                 || DEMOTED.matcher(failure.text()).find()) {
             return reply.number(-1) >= replicas;
         }
         if (replicas > 0) {
             throw new OperatorNeededException(
-                    primary.node() + " of the target has replicas, and answered WAIT with: " + failure.text()
+                    primary.address() + " of the target has replicas, and answered WAIT with: " + failure.text()
                             + ". Without WAIT a failover there could lose writes unseen; grant its user +wait");
         }
         return true;
@@ -110,29 +110,29 @@ public final class ReplicaWait {
 
     /** Waits until the replicas hold everything written so far. */
     public void await() throws RetryLaterException, InterruptedException {
-        long since = context.now();
-        if (isAsked()) {
-            awaitAnswers();
-            take();
+        long startNanos = context.nowNanos();
+        if (isPending()) {
+            awaitReplies();
+            consumeReplies();
         }
         do {
-            ask();
-            awaitAnswers();
-            boolean lost = asked.stream().anyMatch(CompletableFuture::isCompletedExceptionally);
-            if (take()) {
+            sendWait();
+            awaitReplies();
+            boolean lost = pendingWaits.stream().anyMatch(CompletableFuture::isCompletedExceptionally);
+            if (consumeReplies()) {
                 return;
             }
             if (lost) {
                 throw new RetryLaterException("a connection to the target was lost while its replicas were waited for");
             }
-        } while (context.now() - since < context.timeout().toNanos());
+        } while (context.nowNanos() - startNanos < context.timeout().toNanos());
         throw new RetryLaterException("replicas of the target lag behind by more than "
                 + context.timeout().toMillis() + " ms");
     }
 
-    private void awaitAnswers() throws RetryLaterException, InterruptedException {
+    private void awaitReplies() throws RetryLaterException, InterruptedException {
         try {
-            CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
+            CompletableFuture.allOf(pendingWaits.toArray(CompletableFuture<?>[]::new))
                     .exceptionally(lost -> null)
                     .get(context.timeout().toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {

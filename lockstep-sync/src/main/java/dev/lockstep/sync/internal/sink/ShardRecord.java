@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.SlotRange;
 import java.util.HashMap;
 import java.util.List;
@@ -11,44 +11,44 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The target's record of one source shard: the offset from which its stream must be read again, or the progress of its full copy.
- * It may lag behind the target's data, but is never ahead. Immutable.
+ * The progress of one source shard's copy, as stored in the target: the offset at which its replication stream resumes, or how far its full
+ * copy has come. It may lag behind the target's data, but is never ahead. Immutable.
  *
  * @param shardNumber a number that stays with the source shard
  * @param copyId a random id of the full copy
  * @param phase whether the full copy is done
- * @param history the replication id to which the offset belongs
+ * @param replicationId the replication id to which the offset belongs
  * @param offset that of the snapshot; later the offset that every slot of the target has reached
  * @param database the one selected at that offset
- * @param copiedTo the position in the snapshot before which everything has been copied
- * @param repairs how often single keys have been repaired since the full copy
- * @param snapshot the id of the snapshot to which {@code copiedTo} belongs
- * @param slots the slots that its stream covers, as far as it has been applied: see {@code Custody}
+ * @param snapshotPosition the position in the snapshot before which everything has been copied
+ * @param repairs how often single keys have been copied again since the full copy
+ * @param snapshotId the id of the snapshot to which {@code snapshotPosition} belongs
+ * @param slots the slots whose writes this shard's stream carries, as far as it has been applied
  */
 public record ShardRecord(
         int shardNumber,
         long copyId,
         Phase phase,
-        String history,
+        String replicationId,
         long offset,
         int database,
-        long copiedTo,
+        long snapshotPosition,
         int repairs,
-        String snapshot,
+        String snapshotId,
         List<SlotRange> slots) {
 
-    /** What a copy key by key stores in place of the id of a snapshot. */
+    /** What a key-by-key copy, which has no snapshot, stores as the snapshot id. */
     public static final String KEYWISE = "keywise";
 
     /** Where the work resumes. The phase goes back if work must be repeated. */
     public enum Phase {
         /** The snapshot is being copied. */
         COPY,
-        /** The target holds the snapshot, and takes units of the stream; expiry times have grace. */
+        /** The target holds the snapshot, and the stream is being applied. Expiry times are extended by a grace period. */
         CATCH_UP,
-        /** The target has been live, and is behind: some expiry times have grace, and some keys may be gone too early. */
+        /** The target has been live, and lags now: some expiry times are extended, and some keys may have expired too early. */
         BEHIND,
-        /** The target has been in step, expiry times are true. */
+        /** The target has caught up, and its expiry times are the true ones. */
         LIVE,
         /** The target has been seen to differ: only a full copy helps. */
         DIVERGED
@@ -60,32 +60,68 @@ public record ShardRecord(
 
     /** Whether a copy key by key wrote this record. */
     public boolean isKeywise() {
-        return snapshot.equals(KEYWISE);
+        return snapshotId.equals(KEYWISE);
     }
 
-    public ShardRecord in(Phase next) {
+    public ShardRecord withPhase(Phase next) {
         return new ShardRecord(
-                shardNumber, copyId, next, history, offset, database, copiedTo, repairs, snapshot, slots);
+                shardNumber,
+                copyId,
+                next,
+                replicationId,
+                offset,
+                database,
+                snapshotPosition,
+                repairs,
+                snapshotId,
+                slots);
     }
 
-    public ShardRecord at(String newHistory, long newOffset, int newDatabase) {
+    public ShardRecord withPosition(String newReplicationId, long newOffset, int newDatabase) {
         return new ShardRecord(
-                shardNumber, copyId, phase, newHistory, newOffset, newDatabase, copiedTo, repairs, snapshot, slots);
+                shardNumber,
+                copyId,
+                phase,
+                newReplicationId,
+                newOffset,
+                newDatabase,
+                snapshotPosition,
+                repairs,
+                snapshotId,
+                slots);
     }
 
-    public ShardRecord owning(List<SlotRange> newSlots) {
+    public ShardRecord withSlots(List<SlotRange> newSlots) {
         return new ShardRecord(
-                shardNumber, copyId, phase, history, offset, database, copiedTo, repairs, snapshot, newSlots);
+                shardNumber,
+                copyId,
+                phase,
+                replicationId,
+                offset,
+                database,
+                snapshotPosition,
+                repairs,
+                snapshotId,
+                newSlots);
     }
 
-    public ShardRecord copiedTo(long newCopiedTo) {
+    public ShardRecord withSnapshotPosition(long newPosition) {
         return new ShardRecord(
-                shardNumber, copyId, phase, history, offset, database, newCopiedTo, repairs, snapshot, slots);
+                shardNumber, copyId, phase, replicationId, offset, database, newPosition, repairs, snapshotId, slots);
     }
 
-    public ShardRecord repaired() {
+    public ShardRecord withRepairCounted() {
         return new ShardRecord(
-                shardNumber, copyId, phase, history, offset, database, copiedTo, repairs + 1, snapshot, slots);
+                shardNumber,
+                copyId,
+                phase,
+                replicationId,
+                offset,
+                database,
+                snapshotPosition,
+                repairs + 1,
+                snapshotId,
+                slots);
     }
 
     /**
@@ -101,8 +137,8 @@ public record ShardRecord(
                     "a server of the target has come back with data that is too old to continue from");
         }
         ShardRecord earlier = isOlder ? this : latest;
-        return earlier.copiedTo(Math.min(copiedTo, latest.copiedTo))
-                .in(phase.compareTo(latest.phase) < 0 ? phase : latest.phase);
+        return earlier.withSnapshotPosition(Math.min(snapshotPosition, latest.snapshotPosition))
+                .withPhase(phase.compareTo(latest.phase) < 0 ? phase : latest.phase);
     }
 
     /**
@@ -110,7 +146,7 @@ public record ShardRecord(
      *
      * @throws OperatorNeededException if it is something else
      */
-    public static ShardRecord parse(int shardNumber, String text, OwnKeys own) {
+    public static ShardRecord parse(int shardNumber, String text, MetadataKeys metadataKeys) {
         Map<String, String> fields = new HashMap<>();
         for (String word : text.split(" ", -1)) {
             int equals = word.indexOf('=');
@@ -129,13 +165,13 @@ public record ShardRecord(
                     Long.parseLong(field(fields, "mark")),
                     Integer.parseInt(field(fields, "mends")),
                     field(fields, "snapshot"),
-                    ranges(field(fields, "slots")));
+                    parseRanges(field(fields, "slots")));
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
                     "The target's record of source shard " + shardNumber + " says \"" + text
                             + "\", which cannot be read ("
                             + e.getMessage() + "). Was it written by a newer version? Delete the keys that begin with "
-                            + own.prefix() + " for a new full copy",
+                            + metadataKeys.prefix() + " for a new full copy",
                     e);
         }
     }
@@ -148,29 +184,29 @@ public record ShardRecord(
         return value;
     }
 
-    /** The opposite of {@link #text}. */
-    static List<SlotRange> ranges(String text) {
+    /** The opposite of {@link #formatRanges}. */
+    static List<SlotRange> parseRanges(String text) {
         return Stream.of(text.split(",", -1))
                 .filter(range -> !range.isEmpty())
-                .map(ShardRecord::range)
+                .map(ShardRecord::parseRange)
                 .toList();
     }
 
-    static String text(List<SlotRange> slots) {
+    static String formatRanges(List<SlotRange> slots) {
         return slots.stream().map(range -> range.first() + "-" + range.last()).collect(Collectors.joining(","));
     }
 
-    private static SlotRange range(String text) {
+    private static SlotRange parseRange(String text) {
         int dash = text.indexOf('-');
         return new SlotRange(Integer.parseInt(text.substring(0, dash)), Integer.parseInt(text.substring(dash + 1)));
     }
 
     @Override
     public String toString() {
-        return "generation=" + copyId + " phase=" + phase + " history=" + history
-                + " offset=" + offset + " database=" + database + " mark=" + copiedTo + " mends=" + repairs
+        return "generation=" + copyId + " phase=" + phase + " history=" + replicationId
+                + " offset=" + offset + " database=" + database + " mark=" + snapshotPosition + " mends=" + repairs
                 + " snapshot="
-                + snapshot + " slots="
-                + text(slots);
+                + snapshotId + " slots="
+                + formatRanges(slots);
     }
 }

@@ -2,19 +2,19 @@ package dev.lockstep.sync.internal.sink;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import java.util.Arrays;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps a named copy from replacing or removing the function libraries of the others in its target. */
+/** Prevents one of several named copies that share a target from replacing or removing the function libraries of the others. */
 public final class SharedLibraries {
     /* The owner of slot 0 decides: of two copies that load the same name there without REPLACE, only one succeeds. That copy
      * notes the name, and may change the code later. No copy removes a library, since another source may have it too. */
@@ -28,43 +28,44 @@ public final class SharedLibraries {
      *
      * @throws OperatorNeededException if the target has other code under that name, which this copy has not brought
      */
-    public static void admit(TargetNodes target, byte[] code) throws RetryLaterException, InterruptedException {
-        if (!target.own().isNamed()) {
+    public static void claimLibrary(TargetNodes target, byte[] code) throws RetryLaterException, InterruptedException {
+        if (!target.metadataKeys().isNamed()) {
             return;
         }
-        ServerConnection node = target.records();
-        String notes = target.own().checkpoints(0);
-        CommandWords load = CommandWords.of(ascii("FUNCTION"), ascii("LOAD"), code);
-        Reply reply = node.askOrError(load);
+        ServerConnection node = target.recordsConnection();
+        String metadataKey = target.metadataKeys().checkpointKey(0);
+        RespCommand load = RespCommand.of(ascii("FUNCTION"), ascii("LOAD"), code);
+        Reply reply = node.callOrError(load);
         Matcher exists = EXISTS.matcher(reply instanceof Reply.Failure failure ? failure.text() : "");
         if (!exists.find()) {
-            String name = node.accepted(reply, load).string();
+            String name = node.requireSuccess(reply, load).string();
             // Another copy may have brought a library of this name, which an operator has deleted since.
-            for (String other : CopyRegister.read(node).besides(target.own())) {
-                node.askOrError("HDEL", new OwnKeys(other).checkpoints(0), "library:" + name);
+            for (String other : CopyRegistry.read(node).otherNames(target.metadataKeys())) {
+                node.callOrError("HDEL", new MetadataKeys(other).checkpointKey(0), "library:" + name);
             }
-            node.ask("HSET", notes, "library:" + name, "1");
+            node.call("HSET", metadataKey, "library:" + name, "1");
             return;
         }
-        String conflict = conflict(node, target.own(), exists.group(1), code);
+        String conflict = findConflict(node, target.metadataKeys(), exists.group(1), code);
         if (conflict != null) {
             throw new OperatorNeededException(conflict);
         }
     }
 
     /** Why a named copy may not put this library in place of the target's; null if it may. It only reads. */
-    public static @Nullable String conflict(ServerConnection node, OwnKeys own, String name, byte[] code)
+    public static @Nullable String findConflict(
+            ServerConnection node, MetadataKeys metadataKeys, String name, byte[] code)
             throws RetryLaterException, InterruptedException {
-        boolean differs =
-                node.ask("HGET", own.checkpoints(0), "library:" + name).bytes() == null
-                        && node.ask("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE").elements().stream()
-                                .anyMatch(library -> name.equals(
-                                                library.field("library_name").string())
-                                        && !Arrays.equals(
-                                                library.field("library_code").bytes(), code));
+        boolean differs = node.call("HGET", metadataKeys.checkpointKey(0), "library:" + name)
+                                .bytes()
+                        == null
+                && node.call("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE").elements().stream()
+                        .anyMatch(library -> name.equals(
+                                        library.field("library_name").string())
+                                && !Arrays.equals(library.field("library_code").bytes(), code));
         return differs
                 ? "The target has a function library '" + name + "' with other code than the source's, and the copy '"
-                        + own.name() + "' has not brought it. Give both the same code, or"
+                        + metadataKeys.name() + "' has not brought it. Give both the same code, or"
                         + " run FUNCTION DELETE at the target if nobody needs it there, and start again"
                 : null;
     }
@@ -74,19 +75,19 @@ public final class SharedLibraries {
      *
      * @throws DivergenceException if only a snapshot shows which libraries the command changes
      */
-    public static boolean passes(TargetNodes target, CommandWords command)
+    public static boolean shouldForward(TargetNodes target, RespCommand command)
             throws RetryLaterException, InterruptedException {
-        if (!target.own().isNamed()) {
+        if (!target.metadataKeys().isNamed()) {
             return true;
         }
-        if (command.is(1, "RESTORE")) {
+        if (command.argEquals(1, "RESTORE")) {
             throw new DivergenceException(
                     "the source ran FUNCTION RESTORE, and the target has libraries of other copies");
         }
-        if (!command.is(1, "LOAD")) {
+        if (!command.argEquals(1, "LOAD")) {
             return false;
         }
-        admit(target, command.bytes(command.count() - 1));
+        claimLibrary(target, command.bytes(command.argCount() - 1));
         return true;
     }
 }

@@ -1,20 +1,21 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How far one slot of the target has come in the stream of one source shard. It is written in the same transaction as the data.
+ * The offset up to which one target slot has applied the replication stream of one source shard. It is written in the same transaction as
+ * the data.
  *
- * @param copyId of the preceding full copy; a checkpoint with another id is ignored
- * @param offset the end of the last unit that the slot holds
+ * @param copyId the id of the preceding full copy; a checkpoint with another id is ignored
+ * @param offset the end of the last command or transaction that the slot has applied
  */
 public record SlotCheckpoint(long copyId, long offset) {
 
     /** Parses a stored checkpoint; null for none. Throws {@link OperatorNeededException} for any other text. */
-    static @Nullable SlotCheckpoint parse(byte @Nullable [] text, OwnKeys own) {
+    static @Nullable SlotCheckpoint parse(byte @Nullable [] text, MetadataKeys metadataKeys) {
         if (text == null) {
             return null;
         }
@@ -28,18 +29,18 @@ public record SlotCheckpoint(long copyId, long offset) {
             throw new OperatorNeededException(
                     "A checkpoint in the target says \"" + stored
                             + "\"; expected COPY:OFFSET. Somebody has written to a key that begins with "
-                            + own.prefix() + ". Delete these keys for a new full copy",
+                            + metadataKeys.prefix() + ". Delete these keys for a new full copy",
                     e);
         }
     }
 
-    /** What stands before the offset in the text. */
-    public static String beginning(long copyId) {
+    /** The part of the stored text that precedes the offset. */
+    public static String prefix(long copyId) {
         return copyId + ":";
     }
 
     @Override
     public String toString() {
-        return beginning(copyId) + offset;
+        return prefix(copyId) + offset;
     }
 }

@@ -3,11 +3,11 @@ package dev.lockstep.sync.internal.sink;
 /** Maps each slot of the target to its connection. */
 public interface SlotRouting {
 
-    /** Whether keys of different slots must not come in one command, and there is one database only. */
+    /** Whether the target is a cluster: a command's keys must share a slot, and there is only one database. */
     boolean isSharded();
 
-    /** Without slots, the one node, whatever the slot. */
-    TargetNode of(int slot);
+    /** The owner of a slot. If the target is not a cluster, its only primary. */
+    TargetNode nodeOf(int slot);
 
     Iterable<TargetNode> all();
 }

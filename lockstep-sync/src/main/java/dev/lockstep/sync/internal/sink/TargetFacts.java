@@ -1,28 +1,34 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.TargetShape;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.TargetCapabilities;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 
-/** The facts about a target that do not change while it is copied to. */
-record TargetFacts(TargetShape shape, RdbFormat format) {
+/**
+ * The properties of a target that do not change during a copy.
+ *
+ * @param shape whether it is a cluster, its number of databases, and the commands that it lacks
+ * @param format the RDB version that its RESTORE accepts
+ */
+record TargetFacts(TargetCapabilities shape, RdbFormat format) {
 
-    private static final int MOST_DATABASES = 1 << 20;
+    private static final int MAX_DATABASES = 1 << 20;
 
-    /** @param payload what the node answers to DUMP */
-    static TargetFacts ask(ServerConnection node, boolean sharded, byte[] payload)
+    /** @param payload any DUMP reply of the node, which contains its RDB version */
+    static TargetFacts query(ServerConnection node, boolean sharded, byte[] payload)
             throws RetryLaterException, InterruptedException {
 
         return new TargetFacts(
-                new TargetShape(sharded, sharded ? 1 : databases(node), unknown(node)), RdbFormat.ofPayload(payload));
+                new TargetCapabilities(sharded, sharded ? 1 : databases(node), unknownCommands(node)),
+                RdbFormat.ofPayload(payload));
     }
 
     private static int databases(ServerConnection node) throws RetryLaterException, InterruptedException {
@@ -30,19 +36,19 @@ record TargetFacts(TargetShape shape, RdbFormat format) {
         return databases == null ? countDatabases(node) : Integer.parseInt(databases);
     }
 
-    /** Managed services have no CONFIG. */
+    /** Finds the number by a binary search with SELECT, since managed services have no CONFIG. */
     private static int countDatabases(ServerConnection node) throws RetryLaterException, InterruptedException {
         int existing = 1;
-        int missing = MOST_DATABASES;
+        int missing = MAX_DATABASES;
         while (missing - existing > 1) {
             int next = existing < 16 && missing > 16 ? 16 : (existing + missing) >>> 1;
-            if (node.askOrError(CommandWords.select(next - 1)) instanceof Reply.Failure) {
+            if (node.callOrError(RespCommand.select(next - 1)) instanceof Reply.Failure) {
                 missing = next;
             } else {
                 existing = next;
             }
         }
-        node.ask(CommandWords.select(0));
+        node.call(RespCommand.select(0));
         return existing;
     }
 
@@ -50,17 +56,17 @@ record TargetFacts(TargetShape shape, RdbFormat format) {
      * Asks only for commands without a subcommand: the others that change keys are older than any target. A server that does not
      * answer is assumed to know all.
      */
-    private static Set<ReplicatedCommand> unknown(ServerConnection node)
+    private static Set<ReplicatedCommand> unknownCommands(ServerConnection node)
             throws RetryLaterException, InterruptedException {
         List<ReplicatedCommand> commands = new ArrayList<>();
-        List<String> question = new ArrayList<>(List.of("COMMAND", "INFO"));
+        List<String> commandInfo = new ArrayList<>(List.of("COMMAND", "INFO"));
         for (ReplicatedCommand command : ReplicatedCommand.values()) {
-            if (command.sentInstead() == null && !command.words().contains(" ")) {
+            if (command.replicatedAs() == null && !command.commandName().contains(" ")) {
                 commands.add(command);
-                question.add(command.words());
+                commandInfo.add(command.commandName());
             }
         }
-        List<Reply> replies = node.askOrError(CommandWords.of(question.toArray(String[]::new)))
+        List<Reply> replies = node.callOrError(RespCommand.of(commandInfo.toArray(String[]::new)))
                 .elements();
         Set<ReplicatedCommand> unknown = EnumSet.noneOf(ReplicatedCommand.class);
         if (replies.size() == commands.size()) {

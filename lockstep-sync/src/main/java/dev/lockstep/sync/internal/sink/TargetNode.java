@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.sink;
 
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerLink;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorCode;
 import io.netty.buffer.ByteBuf;
@@ -27,61 +27,61 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TargetNode implements ServerLink.Listener, AutoCloseable {
 
-    private final NodeAddress node;
-    private final RequestRoom room;
-    private final LongSupplier clock;
+    private final NodeAddress address;
+    private final RequestBudget budget;
+    private final LongSupplier nanoClock;
     private final Duration timeout;
     private final Throttle throttle;
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
-    private final StuckKeys stuck;
+    private final LargeKeyFailures largeKeyFailures;
 
     /** The sizes of the large writes that have not been answered. */
-    private final Map<DatabaseKey, Long> carried = new ConcurrentHashMap<>();
+    private final Map<DatabaseKey, Long> pendingLargeWrites = new ConcurrentHashMap<>();
 
     private @Nullable ServerLink link;
-    private boolean getsData;
+    private boolean isActive;
 
     // Guarded by the lock.
-    private long unanswered;
-    private long answeredAt;
-    private @Nullable Trouble trouble;
+    private long inFlightBytes;
+    private long lastProgressNanos;
+    private @Nullable WriteFailure firstFailure;
 
     /**
      * A failure of the connection, or an error reply.
      *
      * @param error null if the connection has failed
-     * @param place of the refused item in the snapshot or stream; -1 if unknown
+     * @param position of the refused item in the snapshot or stream; -1 if unknown
      */
-    public record Trouble(String why, Reply.@Nullable Failure error, long place) {}
+    public record WriteFailure(String reason, Reply.@Nullable Failure error, long position) {}
 
     /**
-     * @param room how many bytes may be unanswered before a send waits
-     * @param clock monotonic nanoseconds
+     * @param budget how many bytes may be unanswered before a send waits
+     * @param nanoClock monotonic nanoseconds
      * @param timeout how long to wait for a reply
      */
     public TargetNode(
-            NodeAddress node,
-            RequestRoom room,
-            LongSupplier clock,
+            NodeAddress address,
+            RequestBudget budget,
+            LongSupplier nanoClock,
             Duration timeout,
             Throttle throttle,
-            StuckKeys stuck) {
-        this.stuck = stuck;
+            LargeKeyFailures largeKeyFailures) {
+        this.largeKeyFailures = largeKeyFailures;
         this.throttle = throttle;
-        this.node = node;
-        this.room = room;
-        this.clock = clock;
+        this.address = address;
+        this.budget = budget;
+        this.nanoClock = nanoClock;
         this.timeout = timeout;
     }
 
     /** To be called once, before anything is written. */
-    public void use(ServerLink made) {
-        link = made;
+    public void setLink(ServerLink openedLink) {
+        link = openedLink;
     }
 
-    public NodeAddress node() {
-        return node;
+    public NodeAddress address() {
+        return address;
     }
 
     public ServerConnection connection() {
@@ -93,12 +93,12 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     /** How many bytes may be unanswered. From the first call on, this node has a part of its shard's memory. */
-    public int room() {
-        if (!getsData) {
-            getsData = true;
-            room.enter();
+    public int maxInFlightBytes() {
+        if (!isActive) {
+            isActive = true;
+            budget.addActiveNode();
         }
-        return room.bytes();
+        return budget.maxInFlightBytes();
     }
 
     /**
@@ -119,14 +119,14 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         boolean sent = false;
         try {
             if (throttled) {
-                throttle.bytes().take(bytes);
+                throttle.bytes().acquire(bytes);
             }
-            int mostBytes = room();
-            await(() -> unanswered < mostBytes && link().isWritable());
+            int maxBytes = maxInFlightBytes();
+            await(() -> inFlightBytes < maxBytes && link().isWritable());
             lock.lock();
             try {
-                answeredAt = unanswered == 0 ? clock.getAsLong() : answeredAt;
-                unanswered += replies == 0 ? 0 : bytes;
+                lastProgressNanos = inFlightBytes == 0 ? nanoClock.getAsLong() : lastProgressNanos;
+                inFlightBytes += replies == 0 ? 0 : bytes;
             } finally {
                 lock.unlock();
             }
@@ -136,52 +136,52 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
                 requests.release();
             }
         }
-        int[] left = {replies};
+        int[] repliesLeft = {replies};
         link().send(requests, replies, reply -> {
             receiver.accept(reply);
-            if (--left[0] == 0) {
-                answered(bytes);
+            if (--repliesLeft[0] == 0) {
+                onAnswered(bytes);
             }
         });
     }
 
     /**
-     * Notes a write of at least {@link StuckKeys#LARGE_BYTES} before it is sent.
+     * Notes a write of at least {@link LargeKeyFailures#LARGE_BYTES} before it is sent.
      *
      * @return to be run, on any thread, when the node has answered it
      */
-    public Runnable carry(DatabaseKey key, long bytes) {
-        carried.put(key, bytes);
+    public Runnable trackLargeWrite(DatabaseKey key, long bytes) {
+        pendingLargeWrites.put(key, bytes);
         return () -> {
-            carried.remove(key);
-            stuck.arrived(key);
+            pendingLargeWrites.remove(key);
+            largeKeyFailures.recordSuccess(key);
         };
     }
 
-    /** As {@link StuckKeys#failed}, for the largest write that this node has left unanswered; {@code why} itself if there is none. */
-    RetryLaterException blameLargeWrite(RetryLaterException why) {
-        if (!link().isLost() && !why.isUnanswered()) {
-            return why;
+    /** As {@link LargeKeyFailures#recordFailure}, for the largest write that this node has left unanswered; returns {@code cause} if there is none. */
+    RetryLaterException attributeToLargeWrite(RetryLaterException cause) {
+        if (!link().isLost() && !cause.isUnanswered()) {
+            return cause;
         }
-        return carried.entrySet().stream()
+        return pendingLargeWrites.entrySet().stream()
                 .max(Map.Entry.comparingByValue())
-                .map(largest -> stuck.failed(
+                .map(largest -> largeKeyFailures.recordFailure(
                         largest.getKey(),
                         largest.getValue(),
-                        RetryLaterException.unanswered(String.valueOf(why.getMessage()))))
-                .orElse(why);
+                        RetryLaterException.unanswered(String.valueOf(cause.getMessage()))))
+                .orElse(cause);
     }
 
     /** Waits until the rate limit allows this many more keys or commands. */
-    public void take(int keys) throws InterruptedException {
-        throttle.keys().take(keys);
+    public void throttleKeys(int keys) throws InterruptedException {
+        throttle.keys().acquire(keys);
     }
 
-    private void answered(int bytes) {
+    private void onAnswered(int bytes) {
         lock.lock();
         try {
-            unanswered -= bytes;
-            answeredAt = clock.getAsLong();
+            inFlightBytes -= bytes;
+            lastProgressNanos = nanoClock.getAsLong();
             changed.signalAll();
         } finally {
             lock.unlock();
@@ -190,16 +190,16 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
 
     /** Waits until all that was sent has been answered. */
     public void drain() throws RetryLaterException, InterruptedException {
-        await(() -> unanswered == 0);
+        await(() -> inFlightBytes == 0);
     }
 
     /** Throws the recorded failure, or the timeout of a node that does not answer. */
-    public void check() throws RetryLaterException {
+    public void throwIfFailed() throws RetryLaterException {
         lock.lock();
         try {
-            throwTrouble();
-            if (unanswered > 0) {
-                throwIfSilent(answeredAt);
+            throwRecordedFailure();
+            if (inFlightBytes > 0) {
+                throwIfTimedOut(lastProgressNanos);
             }
         } finally {
             lock.unlock();
@@ -207,11 +207,11 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     /** Records a failure, which the next write or wait throws. Only the first one counts. */
-    public void fail(Trouble failure) {
+    public void fail(WriteFailure failure) {
         lock.lock();
         try {
-            if (trouble == null) {
-                trouble = failure;
+            if (firstFailure == null) {
+                firstFailure = failure;
             }
             changed.signalAll();
         } finally {
@@ -220,7 +220,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     @Override
-    public void writable() {
+    public void onWritable() {
         lock.lock();
         try {
             changed.signalAll();
@@ -230,19 +230,19 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     @Override
-    public void lost(String why) {
-        fail(new Trouble("the connection to " + node + " was lost: " + why, null, -1));
+    public void onClosed(String reason) {
+        fail(new WriteFailure("the connection to " + address + " was lost: " + reason, null, -1));
     }
 
     private void await(BooleanSupplier condition) throws RetryLaterException, InterruptedException {
         lock.lockInterruptibly();
         try {
-            throwTrouble();
-            long since = clock.getAsLong();
+            throwRecordedFailure();
+            long sinceNanos = nanoClock.getAsLong();
             while (!condition.getAsBoolean()) {
                 changed.await(1, TimeUnit.SECONDS);
-                throwTrouble();
-                throwIfSilent(Math.max(since, answeredAt));
+                throwRecordedFailure();
+                throwIfTimedOut(Math.max(sinceNanos, lastProgressNanos));
             }
         } finally {
             lock.unlock();
@@ -250,23 +250,23 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     /** A frozen server or a broken network does not close the connection. */
-    private void throwIfSilent(long since) throws RetryLaterException {
-        if (link != null && link.hasMoved()) { // a large batch may need longer than any timeout
-            answeredAt = clock.getAsLong();
-        } else if (clock.getAsLong() - since > timeout.toNanos()) {
-            throw RetryLaterException.unanswered(node + " has not answered for " + timeout.toMillis() + " ms");
+    private void throwIfTimedOut(long sinceNanos) throws RetryLaterException {
+        if (link != null && link.pollProgress()) { // a large batch may need longer than any timeout
+            lastProgressNanos = nanoClock.getAsLong();
+        } else if (nanoClock.getAsLong() - sinceNanos > timeout.toNanos()) {
+            throw RetryLaterException.unanswered(address + " has not answered for " + timeout.toMillis() + " ms");
         }
     }
 
-    private void throwTrouble() throws RetryLaterException {
-        if (trouble == null) {
+    private void throwRecordedFailure() throws RetryLaterException {
+        if (firstFailure == null) {
             return;
         }
-        Reply.Failure error = trouble.error();
-        if (error != null && !error.isPassing()) {
-            throw new TargetRefusedException(trouble);
+        Reply.Failure error = firstFailure.error();
+        if (error != null && !error.isTransient()) {
+            throw new TargetRefusedException(firstFailure);
         }
-        throw new RetryLaterException(trouble.why(), error == null ? ErrorCode.OTHER : error.code());
+        throw new RetryLaterException(firstFailure.reason(), error == null ? ErrorCode.OTHER : error.code());
     }
 
     @Override

@@ -1,18 +1,18 @@
 package dev.lockstep.sync.internal.sink;
 
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -29,12 +29,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One source shard's connections to all primaries of the target. The first failure or change of topology ends them all. Confined to
- * one thread.
+ * One source shard's connections to all primaries of the target, plus one for the copy's progress records. The first failure or topology
+ * change ends them all. Confined to one thread.
  */
 public final class TargetNodes implements SlotRouting, AutoCloseable {
 
-    private static final String KEEPER = "lockstep-keeper";
+    private static final String CONTROL_CLIENT_NAME = "lockstep-keeper";
 
     private final ServerAccess target;
     private final boolean sharded;
@@ -42,35 +42,35 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final Map<NodeAddress, TargetNode> byNode = new HashMap<>();
     private final TargetNode[] bySlot;
     private final List<TargetNode> all;
-    private final TargetNode records;
-    private final Selection selection;
+    private final TargetNode recordsNode;
+    private final KeySelection selection;
     private final Fence fence;
-    private final String name;
+    private final String clientName;
     private boolean isAdmitted;
 
     /** The last topology in which all nodes were primaries. */
-    private @Nullable Topology checked;
+    private @Nullable Topology checkedTopology;
 
     private TargetNodes(CopyContext context) throws RetryLaterException {
         this.target = context.target();
         this.selection = context.selection();
         this.sharded = target.isSharded();
-        List<NodeAddress> owners = owners(target);
-        RequestRoom room = new RequestRoom(context.memory());
-        this.records = context.unconnected(owners.get(0), room);
+        List<NodeAddress> owners = slotOwners(target);
+        RequestBudget budget = new RequestBudget(context.memory());
+        this.recordsNode = context.newUnconnectedNode(owners.get(0), budget);
         for (NodeAddress owner : owners) {
-            byNode.computeIfAbsent(owner, node -> context.unconnected(node, room));
+            byNode.computeIfAbsent(owner, node -> context.newUnconnectedNode(node, budget));
         }
         this.bySlot = owners.stream().map(byNode::get).toArray(TargetNode[]::new);
         this.all = List.copyOf(byNode.values());
         this.fence = context.fence();
-        this.name = fence.newWriter();
+        this.clientName = fence.registerWriter();
     }
 
     /** For each slot the primary that owns it; one for a target that is not sharded. */
-    static List<NodeAddress> owners(ServerAccess target) throws RetryLaterException {
-        Topology now = target.topology();
-        for (Shard shard : now.shards()) {
+    static List<NodeAddress> slotOwners(ServerAccess target) throws RetryLaterException {
+        Topology topology = target.topology();
+        for (Shard shard : topology.shards()) {
             if (shard.primary() == null || !shard.primary().reachable()) {
                 throw new RetryLaterException("shard " + shard.name() + " of the target has no primary that answers: "
                         + ShardNodes.describe(shard));
@@ -78,7 +78,9 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         }
         List<NodeAddress> owners = new ArrayList<>();
         for (int slot = 0; slot < (target.isSharded() ? KeySlot.COUNT : 1); slot++) {
-            Shard shard = target.isSharded() ? now.shardOf(slot) : now.shards().get(0);
+            Shard shard = target.isSharded()
+                    ? topology.shardOf(slot)
+                    : topology.shards().get(0);
             if (shard == null) {
                 throw new RetryLaterException("no shard owns slot " + slot + " of the target");
             }
@@ -87,18 +89,21 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return owners;
     }
 
-    /** Connects to all primaries as the target's owner, and shuts out the former writers. */
+    /**
+     * Connects to all primaries as the holder of the target's lease, and fences former writers so that their late requests are not
+     * executed.
+     */
     static TargetNodes open(CopyContext context) throws RetryLaterException, InterruptedException {
         TargetNodes primaries = new TargetNodes(context);
-        List<TargetNode> every = primaries.withRecords();
+        List<TargetNode> nodes = primaries.allWithRecordsNode();
         try {
-            connect(every, context, primaries.name);
+            connect(nodes, context, primaries.clientName);
             // A Valkey in import mode expires no keys for a client that sends this. Other servers refuse it.
-            every.forEach(primary -> primary.link().call(CommandWords.of("CLIENT", "IMPORT-SOURCE", "ON")));
-            ServerConnection records = primaries.records();
-            context.ownership().renew(records); // only the owner may shut out others
+            nodes.forEach(primary -> primary.link().call(RespCommand.of("CLIENT", "IMPORT-SOURCE", "ON")));
+            ServerConnection records = primaries.recordsConnection();
+            context.lease().renew(records); // only the lease holder may fence others
             context.fence().admit(primaries);
-            context.ownership().renew(records); // after all connections have their names and permits
+            context.lease().renew(records); // again, now that a successor can find and fence these connections
             primaries.isAdmitted = true;
             return primaries;
         } finally {
@@ -111,31 +116,31 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     /** Connections to all primaries that carry no copied data. */
     public static TargetNodes openWithoutLease(CopyContext context) throws RetryLaterException, InterruptedException {
         TargetNodes primaries = new TargetNodes(context);
-        connect(primaries.withRecords(), context, KEEPER);
+        connect(primaries.allWithRecordsNode(), context, CONTROL_CLIENT_NAME);
         return primaries;
     }
 
     /** A single connection that carries no copied data. */
     static TargetNode open(NodeAddress node, CopyContext context) throws RetryLaterException, InterruptedException {
-        TargetNode primary = context.unconnected(node, new RequestRoom(context.memory()));
-        connect(List.of(primary), context, KEEPER);
+        TargetNode primary = context.newUnconnectedNode(node, new RequestBudget(context.memory()));
+        connect(List.of(primary), context, CONTROL_CLIENT_NAME);
         return primary;
     }
 
-    private static void connect(List<TargetNode> primaries, CopyContext context, String name)
+    private static void connect(List<TargetNode> primaries, CopyContext context, String clientName)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<ServerLink>> links = primaries.stream()
-                .map(primary -> context.target().link(primary.node(), name, primary))
+                .map(primary -> context.target().openLink(primary.address(), clientName, primary))
                 .toList();
-        ServerAccess.takeAllOrNone(links, i -> {
-            ServerLink link = opened(primaries.get(i).node(), links.get(i), context);
-            link.useExpiries(context.expiries());
+        ServerAccess.initializeAllOrClose(links, i -> {
+            ServerLink link = awaitLink(primaries.get(i).address(), links.get(i), context);
+            link.setExpiryQuery(context.expiryQuery());
             link.keepAlive();
-            primaries.get(i).use(link);
+            primaries.get(i).setLink(link);
         });
     }
 
-    private static ServerLink opened(NodeAddress node, CompletableFuture<ServerLink> link, CopyContext context)
+    private static ServerLink awaitLink(NodeAddress node, CompletableFuture<ServerLink> link, CopyContext context)
             throws RetryLaterException, InterruptedException {
         try {
             return ServerAccess.await(link, node, context.timeout());
@@ -153,12 +158,12 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     }
 
     @Override
-    public TargetNode of(int slot) {
+    public TargetNode nodeOf(int slot) {
         return bySlot[sharded ? slot : 0];
     }
 
     public boolean owns(TargetNode primary, int slot) {
-        return of(slot) == primary;
+        return nodeOf(slot) == primary;
     }
 
     @Override
@@ -170,31 +175,35 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return byNode.values().stream().map(TargetNode::connection).toList();
     }
 
-    /** Of the farthest primary. */
-    public Distance distance() {
-        Distance farthest = Distance.NONE;
+    /** The longest round-trip time to any primary. */
+    public RoundTripTime roundTripTime() {
+        RoundTripTime longest = RoundTripTime.ZERO;
         for (TargetNode primary : all) {
-            farthest = farthest.max(primary.link().distance());
+            longest = longest.max(primary.link().roundTripTime());
         }
-        return farthest;
+        return longest;
     }
 
     /**
      * Sends a command for each of these slots, in one write to each node. The replies, which may be errors, are in the order of the
      * slots. The future fails if a connection is lost.
      */
-    CompletableFuture<List<Reply>> sendToSlots(int[] slots, IntFunction<CommandWords> command) {
-        Map<TargetNode, List<Integer>> places = new HashMap<>();
-        for (int place = 0; place < slots.length; place++) {
-            places.computeIfAbsent(of(slots[place]), node -> new ArrayList<>()).add(place);
+    CompletableFuture<List<Reply>> sendToSlots(int[] slots, IntFunction<RespCommand> command) {
+        Map<TargetNode, List<Integer>> indexesByNode = new HashMap<>();
+        for (int index = 0; index < slots.length; index++) {
+            indexesByNode
+                    .computeIfAbsent(nodeOf(slots[index]), node -> new ArrayList<>())
+                    .add(index);
         }
         Reply[] replies = new Reply[slots.length];
         List<CompletableFuture<Void>> answered = new ArrayList<>();
-        places.forEach((node, its) -> answered.add(node.connection()
-                .sendAll(its.stream().map(place -> command.apply(slots[place])).toList())
-                .thenAccept(theirs -> {
-                    for (int i = 0; i < theirs.size(); i++) {
-                        replies[its.get(i)] = theirs.get(i);
+        indexesByNode.forEach((node, indexes) -> answered.add(node.connection()
+                .sendAll(indexes.stream()
+                        .map(index -> command.apply(slots[index]))
+                        .toList())
+                .thenAccept(nodeReplies -> {
+                    for (int i = 0; i < nodeReplies.size(); i++) {
+                        replies[indexes.get(i)] = nodeReplies.get(i);
                     }
                 })));
         return CompletableFuture.allOf(answered.toArray(CompletableFuture<?>[]::new))
@@ -202,21 +211,21 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     }
 
     /** Waits for the replies to {@link #sendToSlots}, and throws each error as {@link ServerConnection#await} does. */
-    List<Reply> await(CompletableFuture<List<Reply>> sent, String name)
+    List<Reply> await(CompletableFuture<List<Reply>> sent, String commandName)
             throws RetryLaterException, InterruptedException {
-        CommandWords command = CommandWords.of(name);
-        ServerConnection any = records();
+        RespCommand command = RespCommand.of(commandName);
+        ServerConnection any = recordsConnection();
         for (Reply reply : any.await(sent.thenApply(Reply.Many::new), command).elements()) {
-            any.accepted(reply, command);
+            any.requireSuccess(reply, command);
         }
         return sent.join();
     }
 
     /** What INFO of each primary says now. */
-    public List<ServerFacts> facts() throws RetryLaterException, InterruptedException {
+    public List<ServerFacts> readFacts() throws RetryLaterException, InterruptedException {
         List<ServerFacts> facts = new ArrayList<>();
         List<ServerConnection> primaries = connections();
-        List<Reply> replies = ServerConnection.askEach(primaries, CommandWords.of("INFO"));
+        List<Reply> replies = ServerConnection.callEach(primaries, RespCommand.of("INFO"));
         for (int i = 0; i < primaries.size(); i++) {
             facts.add(ServerFacts.of(primaries.get(i).node(), replies.get(i), Map.of()));
         }
@@ -225,49 +234,48 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     /** How many keys the target has in all its databases. */
     public long keyCount() throws RetryLaterException, InterruptedException {
-        return facts().stream().mapToLong(ServerFacts::keyCount).sum();
+        return readFacts().stream().mapToLong(ServerFacts::keyCount).sum();
     }
 
     /** The connection for the copy's records: to the owner of slot 0, always in database 0. */
-    public ServerConnection records() {
-        return records.connection();
+    public ServerConnection recordsConnection() {
+        return recordsNode.connection();
     }
 
     /** {@link #all}, and the connection for the records. */
-    List<TargetNode> withRecords() {
-        List<TargetNode> every = all();
-        every.add(records);
-        return every;
+    List<TargetNode> allWithRecordsNode() {
+        List<TargetNode> nodes = all();
+        nodes.add(recordsNode);
+        return nodes;
     }
 
-    public OwnKeys own() {
-        return selection.own();
+    public MetadataKeys metadataKeys() {
+        return selection.metadataKeys();
     }
 
     Member member() {
         return fence.member();
     }
 
-    Selection selection() {
+    KeySelection selection() {
         return selection;
     }
 
     /** Any slot that this node owns. */
-    public int slotOf(TargetNode primary) {
-        return sharded ? Arrays.asList(bySlot).indexOf(byNode.get(primary.node())) : 0;
+    public int anySlotOf(TargetNode primary) {
+        return sharded ? Arrays.asList(bySlot).indexOf(byNode.get(primary.address())) : 0;
     }
 
     int lastSlotOf(TargetNode primary) {
-        return sharded ? Arrays.asList(bySlot).lastIndexOf(byNode.get(primary.node())) : 0;
+        return sharded ? Arrays.asList(bySlot).lastIndexOf(byNode.get(primary.address())) : 0;
     }
 
-    /** The name of the connections. */
-    String name() {
-        return name;
+    String clientName() {
+        return clientName;
     }
 
     boolean mayHaveRequestsInTransit() {
-        return !withRecords().stream().allMatch(primary -> primary.link().hasEndedAnswered());
+        return !allWithRecordsNode().stream().allMatch(primary -> primary.link().isClosedWithNothingPending());
     }
 
     /**
@@ -275,32 +283,32 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
      *
      * @throws OperatorNeededException if that key has failed too often
      */
-    public RetryLaterException blameLargeWrite(RetryLaterException why) {
+    public RetryLaterException attributeToLargeWrite(RetryLaterException cause) {
         for (TargetNode primary : byNode.values()) {
-            RetryLaterException blamed = primary.blameLargeWrite(why);
-            if (!blamed.equals(why)) {
-                return blamed;
+            RetryLaterException attributed = primary.attributeToLargeWrite(cause);
+            if (!attributed.equals(cause)) {
+                return attributed;
             }
         }
-        return why;
+        return cause;
     }
 
     /** @throws RetryLaterException if a connection has failed, or a shard has another primary now */
     @SuppressWarnings("ReferenceEquality") // a topology is immutable, and a comparison would cost more than the check
-    public void check() throws RetryLaterException {
-        records.check();
-        Topology now = target.topology();
+    public void throwIfFailed() throws RetryLaterException {
+        recordsNode.throwIfFailed();
+        Topology topology = target.topology();
         for (TargetNode primary : all) {
-            primary.check();
-            if (now != checked && target.shardOf(primary.node()) == null) {
-                throw new RetryLaterException(primary.node() + " is not a primary of the target any more");
+            primary.throwIfFailed();
+            if (topology != checkedTopology && target.shardOf(primary.address()) == null) {
+                throw new RetryLaterException(primary.address() + " is not a primary of the target any more");
             }
         }
-        checked = now;
+        checkedTopology = topology;
     }
 
-    /** Of the primaries that show no replication ID, each after a blank. Usually empty. */
-    String runIdsWithoutHistory() {
+    /** The run ids of the primaries that hide their replication ID, each preceded by a space. Usually empty. */
+    String runIdsWithoutReplicationId() {
         return target.shardsWithSlots().stream()
                 .flatMap(shard -> Stream.ofNullable(shard.primary()))
                 .filter(primary -> primary.info() == null && primary.runId() != null)
@@ -310,8 +318,8 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     @Override
     public void close() {
-        records.close();
+        recordsNode.close();
         byNode.values().forEach(TargetNode::close);
-        fence.closed(this, isAdmitted);
+        fence.onWriterClosed(this, isAdmitted);
     }
 }

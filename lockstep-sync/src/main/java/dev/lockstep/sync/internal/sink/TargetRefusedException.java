@@ -1,17 +1,17 @@
 package dev.lockstep.sync.internal.sink;
 
-/** An error reply of the target that a retry would get again. The shard's copy can look up which key was at its {@link #place}. */
+/** A permanent error reply of the target. The caller can look up which key was at its position. */
 public final class TargetRefusedException extends RuntimeException {
 
     private final long place;
 
-    TargetRefusedException(TargetNode.Trouble trouble) {
-        super(trouble.why());
-        this.place = trouble.place();
+    TargetRefusedException(TargetNode.WriteFailure failure) {
+        super(failure.reason());
+        this.place = failure.position();
     }
 
     /** The position of the refused item in the snapshot or the stream; -1 if unknown. */
-    public long place() {
+    public long position() {
         return place;
     }
 }

@@ -2,13 +2,13 @@ package dev.lockstep.sync.internal.sink;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -17,117 +17,128 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads and writes the copy's records in the target: the progress of each slot and of each source shard. Confined to one thread. */
+/**
+ * Reads and writes the progress that a copy stores in its target: a record for each source shard, and a checkpoint (stream offset) for each
+ * slot. Confined to one thread.
+ */
 public final class TargetStore {
 
     private static final int PAGE_SLOTS = 2_048;
 
     private final TargetNodes primaries;
-    private final ServerConnection records;
+    private final ServerConnection connection;
     private @Nullable Canaries canaries;
 
     public TargetStore(TargetNodes primaries) {
         this.primaries = primaries;
-        this.records = primaries.records();
+        this.connection = primaries.recordsConnection();
     }
 
     /** Null if the target has no record of the shard. */
     @Nullable
-    public ShardRecord record(int shardNumber) throws RetryLaterException, InterruptedException {
-        String text = records.ask("HGET", own().records(), Integer.toString(shardNumber))
+    public ShardRecord readShardRecord(int shardNumber) throws RetryLaterException, InterruptedException {
+        String text = connection
+                .call("HGET", metadataKeys().recordsKey(), Integer.toString(shardNumber))
                 .string();
-        return text == null ? null : ShardRecord.parse(shardNumber, text, own());
+        return text == null ? null : ShardRecord.parse(shardNumber, text, metadataKeys());
     }
 
-    /** A member gets only its own records of shards. */
-    public CopyRecord storedRecord() throws RetryLaterException, InterruptedException {
-        return storedRecord(records, own()).of(primaries.member());
+    /** If several processes (members) share the copy, returns only this member's shards. */
+    public CopyRecord readCopyRecord() throws RetryLaterException, InterruptedException {
+        return readCopyRecord(connection, metadataKeys()).forMember(primaries.member());
     }
 
-    public static CopyRecord storedRecord(ServerConnection records, OwnKeys own)
+    public static CopyRecord readCopyRecord(ServerConnection connection, MetadataKeys metadataKeys)
             throws RetryLaterException, InterruptedException {
-        return CopyRecord.of(records.ask("HGETALL", own.records()), own);
+        return CopyRecord.parse(connection.call("HGETALL", metadataKeys.recordsKey()), metadataKeys);
     }
 
     /** Records the selection and the source. Must precede the record of any shard. */
-    public void write(Selection selection, DeploymentIdentity source) throws RetryLaterException, InterruptedException {
-        records.ask(
+    public void write(KeySelection selection, DeploymentIdentity source)
+            throws RetryLaterException, InterruptedException {
+        connection.call(
                 "HSET",
-                own().records(),
-                CopyRecord.SELECTION,
+                metadataKeys().recordsKey(),
+                CopyRecord.SELECTION_FIELD,
                 selection.toString(),
-                CopyRecord.SOURCE,
+                CopyRecord.SOURCE_FIELD,
                 source.toString(),
-                CopyRecord.FORMAT,
-                Integer.toString(primaries.member().isOnly() ? CopyRecord.WITHOUT_MEMBERS : CopyRecord.WITH_MEMBERS));
+                CopyRecord.FORMAT_FIELD,
+                Integer.toString(
+                        primaries.member().isOnly()
+                                ? CopyRecord.FORMAT_WITHOUT_MEMBERS
+                                : CopyRecord.FORMAT_WITH_MEMBERS));
     }
 
     /** Deletes the records, which makes the copy's other keys meaningless. */
-    public void forgetCopy() throws RetryLaterException, InterruptedException {
-        records.ask("DEL", own().records(), own().checkpoints(0));
+    public void deleteCopyRecords() throws RetryLaterException, InterruptedException {
+        connection.call("DEL", metadataKeys().recordsKey(), metadataKeys().checkpointKey(0));
     }
 
-    public void forget(int shardNumber) throws RetryLaterException, InterruptedException {
-        records.ask("HDEL", own().records(), Integer.toString(shardNumber));
+    public void deleteShardRecord(int shardNumber) throws RetryLaterException, InterruptedException {
+        connection.call("HDEL", metadataKeys().recordsKey(), Integer.toString(shardNumber));
     }
 
     /** Deletes the records of all shards of this process, so that each gets a new full copy. The copied data stays. */
-    public void forgetAll() throws RetryLaterException, InterruptedException {
-        List<String> words = new ArrayList<>(List.of("HDEL", own().records()));
-        storedRecord().shards().forEach(record -> words.add(Integer.toString(record.shardNumber())));
-        if (words.size() > 2) {
-            records.ask(CommandWords.of(words.toArray(String[]::new)));
+    public void deleteAllShardRecords() throws RetryLaterException, InterruptedException {
+        List<String> args = new ArrayList<>(List.of("HDEL", metadataKeys().recordsKey()));
+        readCopyRecord().shards().forEach(record -> args.add(Integer.toString(record.shardNumber())));
+        if (args.size() > 2) {
+            connection.call(RespCommand.of(args.toArray(String[]::new)));
         }
     }
 
-    /** Writes a shard's record, first beside the {@link Canaries}. */
+    /** Writes a shard's record, first beside the {@link Canaries}, the markers that reveal data loss in the target. */
     public void write(ShardRecord record) throws RetryLaterException, InterruptedException {
         if (canaries != null) {
             canaries.writeRecord(record);
         }
         // The target may have been emptied. Without the selection, the next start would take this for a copy of all
         // keys.
-        records.ask(
+        connection.call(
                 "HSET",
-                own().records(),
+                metadataKeys().recordsKey(),
                 Integer.toString(record.shardNumber()),
                 record.toString(),
-                CopyRecord.BEGUN,
+                CopyRecord.STARTED_FIELD,
                 "1",
-                CopyRecord.SELECTION,
+                CopyRecord.SELECTION_FIELD,
                 primaries.selection().toString());
     }
 
-    /** Call it in each session, since the target may have been emptied. See {@link CopyLiveness}. */
+    /** Records that this process is copying. Call it after each reconnect, since the target may have been emptied. */
     public void markRunning() throws RetryLaterException, InterruptedException {
-        CopyLiveness.markRunning(records, own(), primaries.member());
+        CopyLiveness.markRunning(connection, metadataKeys(), primaries.member());
     }
 
-    public OwnKeys own() {
-        return primaries.own();
+    public MetadataKeys metadataKeys() {
+        return primaries.metadataKeys();
     }
 
-    /** The connection to the node that has the records, and all other own keys of slot 0. */
-    public ServerConnection records() {
-        return records;
+    /** The connection to the owner of slot 0, which stores the records. */
+    public ServerConnection connection() {
+        return connection;
     }
 
     /** The offset of each slot that this source shard has written to since its last full copy. */
-    public Map<Integer, Long> checkpoints(ShardRecord record) throws RetryLaterException, InterruptedException {
+    public Map<Integer, Long> readCheckpoints(ShardRecord record) throws RetryLaterException, InterruptedException {
         Map<Integer, Long> offsets = new HashMap<>();
         int slots = primaries.isSharded() ? KeySlot.COUNT : 1;
-        String field = field(record.shardNumber());
+        String field = checkpointField(record.shardNumber());
         // In pages, since all shards ask at the same time.
-        int page = primaries.distance().batch(PAGE_SLOTS);
-        for (int first = 0; first < slots; first += page) {
-            int[] asked = IntStream.range(first, Math.min(slots, first + page)).toArray();
+        int pageSize = primaries.roundTripTime().scaleBatchSize(PAGE_SLOTS);
+        for (int first = 0; first < slots; first += pageSize) {
+            int[] pageSlots =
+                    IntStream.range(first, Math.min(slots, first + pageSize)).toArray();
             List<Reply> replies = primaries.await(
-                    primaries.sendToSlots(asked, slot -> CommandWords.of("HGET", own().checkpoints(slot), field)),
+                    primaries.sendToSlots(
+                            pageSlots,
+                            slot -> RespCommand.of("HGET", metadataKeys().checkpointKey(slot), field)),
                     "HGET");
-            for (int i = 0; i < asked.length; i++) {
-                SlotCheckpoint checkpoint = SlotCheckpoint.parse(replies.get(i).bytes(), own());
+            for (int i = 0; i < pageSlots.length; i++) {
+                SlotCheckpoint checkpoint = SlotCheckpoint.parse(replies.get(i).bytes(), metadataKeys());
                 if (checkpoint != null && checkpoint.copyId() == record.copyId()) {
-                    offsets.put(asked[i], checkpoint.offset());
+                    offsets.put(pageSlots[i], checkpoint.offset());
                 }
             }
         }
@@ -135,25 +146,25 @@ public final class TargetStore {
     }
 
     /** Makes {@link #pollCanaries} check the canaries of this full copy. */
-    public Canaries watch(ShardRecord record) {
+    public Canaries watchCanaries(ShardRecord record) {
         Canaries watched = new Canaries(primaries, record);
         canaries = watched;
         return watched;
     }
 
     /** @throws DivergenceException if the target has lost data that the copy wrote */
-    public void pollCanaries(long now) {
+    public void pollCanaries(long nowNanos) {
         if (canaries != null) {
-            canaries.poll(now);
+            canaries.poll(nowNanos);
         }
     }
 
     /** The name of a source shard's checkpoint in the hash of a slot. */
-    static String field(int shardNumber) {
+    static String checkpointField(int shardNumber) {
         return Integer.toString(shardNumber);
     }
 
-    public static byte[] fieldBytes(int shardNumber) {
-        return ascii(field(shardNumber));
+    public static byte[] checkpointFieldBytes(int shardNumber) {
+        return ascii(checkpointField(shardNumber));
     }
 }

@@ -1,8 +1,7 @@
 /**
- * The target: its primaries, its owner, and its records of a copy.
+ * The target of a copy: the connections to its primaries, the lease that admits one writer, and the progress records stored in it.
  *
- * <p>Knows nothing of the source. It is not named {@code target}, because Maven and common Git ignore rules take such a folder for
- * build output.
+ * <p>Does not depend on the source.
  */
 @NullMarked
 package dev.lockstep.sync.internal.sink;

@@ -2,7 +2,10 @@ package dev.lockstep.sync.internal.source;
 
 import java.util.concurrent.TimeUnit;
 
-/** Decides from the writes of two primaries whether the application uses the URI's server instead of the followed one. Pure. */
+/**
+ * Decides whether the server that a copy follows is abandoned. After a replica's promotion there may be two primaries: the followed one,
+ * and the one that the source URI names. The followed one is abandoned if the application writes to the other. Does no I/O.
+ */
 final class AbandonmentPolicy {
 
     /** The verdict ends this long after the URI's server last got a write, if the followed one gets writes, or after it last answered. */
@@ -21,24 +24,24 @@ final class AbandonmentPolicy {
 
     private boolean abandoned;
     private boolean flushed;
-    private long flushedAt;
-    private long uriWrittenAt;
-    private long uriAnsweredAt;
+    private long flushedAtNanos;
+    private long uriWrittenAtNanos;
+    private long uriAnsweredAtNanos;
 
-    /** @param now monotonic nanoseconds */
-    void update(Activity uriServer, Activity followed, long now) {
+    /** @param nowNanos monotonic nanoseconds */
+    void update(Activity uriServer, Activity followed, long nowNanos) {
         if (uriServer != Activity.UNREACHABLE) {
-            uriAnsweredAt = now;
+            uriAnsweredAtNanos = nowNanos;
         }
         if (uriServer == Activity.WRITTEN) {
-            uriWrittenAt = now;
+            uriWrittenAtNanos = nowNanos;
             abandoned = true;
         }
         // A flush is a clean-up, and does not show which server the application uses.
         long maxIdleNanos = followed == Activity.WRITTEN ? SETTLE_NANOS : MAX_IDLE_NANOS;
-        abandoned &= now - uriWrittenAt < maxIdleNanos && now - uriAnsweredAt < SETTLE_NANOS;
-        flushedAt = followed == Activity.FLUSHED ? now : flushedAt;
-        flushed = (flushed || followed == Activity.FLUSHED) && (abandoned || now - flushedAt < SETTLE_NANOS);
+        abandoned &= nowNanos - uriWrittenAtNanos < maxIdleNanos && nowNanos - uriAnsweredAtNanos < SETTLE_NANOS;
+        flushedAtNanos = followed == Activity.FLUSHED ? nowNanos : flushedAtNanos;
+        flushed = (flushed || followed == Activity.FLUSHED) && (abandoned || nowNanos - flushedAtNanos < SETTLE_NANOS);
     }
 
     boolean isAbandoned() {

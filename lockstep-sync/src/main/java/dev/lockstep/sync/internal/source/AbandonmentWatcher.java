@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.source;
 
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.source.AbandonmentPolicy.Activity;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -30,27 +30,27 @@ public final class AbandonmentWatcher implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
     /** The state for one pair of primaries. */
-    private final class Split {
+    private final class PrimaryPair {
         final NodeAddress followed;
         final AbandonmentPolicy policy = new AbandonmentPolicy();
         final WriteProbe followedProbe = new WriteProbe(connections, null);
         final WriteProbe uriProbe;
 
-        Split(NodeAddress uriServer, NodeAddress followed) {
+        PrimaryPair(NodeAddress uriServer, NodeAddress followed) {
             this.followed = followed;
             this.uriProbe = new WriteProbe(connections, primaryRunIds.get(uriServer));
         }
     }
 
     private final ServerAccess source;
-    private final String command;
-    private final LongSupplier clock;
+    private final String commandName;
+    private final LongSupplier nanoClock;
     private final SourceNodes connections;
     private final AddressMoveDetector addressMoves;
     private final Thread thread = new Thread(this::pollUntilClosed, "lockstep-abandonment");
 
     /** By the address of the former primary. */
-    private final Map<NodeAddress, Split> splits = new HashMap<>();
+    private final Map<NodeAddress, PrimaryPair> pairs = new HashMap<>();
 
     /** The last process of each address that has been the followed primary, unless it was a replica since. */
     private final Map<NodeAddress, @Nullable String> primaryRunIds = new HashMap<>();
@@ -59,23 +59,23 @@ public final class AbandonmentWatcher implements AutoCloseable {
     private volatile @Nullable String problem;
 
     /** Outlasts the problem: if the application's server dies next, the target has the last copy of its data. */
-    private volatile boolean holdsFlush;
+    private volatile boolean isFlushBlocked;
 
-    private AbandonmentWatcher(ServerAccess source, String command, LongSupplier clock) {
+    private AbandonmentWatcher(ServerAccess source, String commandName, LongSupplier nanoClock) {
         this.source = source;
-        this.command = command;
-        this.clock = clock;
-        this.connections = new SourceNodes(source, ServerAccess.PROBE, TIMEOUT);
-        this.addressMoves =
-                new AddressMoveDetector(new SourceNodes(source, ServerAccess.PROBE, TIMEOUT), clock.getAsLong());
+        this.commandName = commandName;
+        this.nanoClock = nanoClock;
+        this.connections = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT);
+        this.addressMoves = new AddressMoveDetector(
+                new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT), nanoClock.getAsLong());
     }
 
     /**
-     * @param command what the messages tell the operator to restart
-     * @param clock monotonic nanoseconds
+     * @param commandName what the messages tell the operator to restart
+     * @param nanoClock monotonic nanoseconds
      */
-    public static AbandonmentWatcher start(ServerAccess source, String command, LongSupplier clock) {
-        AbandonmentWatcher watcher = new AbandonmentWatcher(source, command, clock);
+    public static AbandonmentWatcher start(ServerAccess source, String commandName, LongSupplier nanoClock) {
+        AbandonmentWatcher watcher = new AbandonmentWatcher(source, commandName, nanoClock);
         if (watcher.isStandalone()) {
             watcher.thread.setDaemon(true);
             watcher.thread.start();
@@ -102,7 +102,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
         try {
             Node followed = source.shards().get(0).primary();
             if (followed != null && source.deployment().seeds().contains(followed.address())) {
-                addressMoves.pollIfDue(followed, clock.getAsLong());
+                addressMoves.pollIfDue(followed, nanoClock.getAsLong());
             }
             poll();
         } catch (RuntimeException e) { // one odd reply must not freeze the verdict
@@ -117,35 +117,37 @@ public final class AbandonmentWatcher implements AutoCloseable {
             return; // the verdict stands until the next primary is known
         }
         List<Node> formerPrimaries = formerPrimaries(shard, followed);
-        splits.keySet().retainAll(formerPrimaries.stream().map(Node::address).toList());
-        splits.values().removeIf(split -> !split.followed.equals(followed.address()));
+        pairs.keySet().retainAll(formerPrimaries.stream().map(Node::address).toList());
+        pairs.values().removeIf(pair -> !pair.followed.equals(followed.address()));
         addressHasMoved = addressMoves.isAbandoned(followed);
-        String found = addressHasMoved
-                ? followed.address() + " now leads to another primary, whose writes this copy lacks. Restart " + command
-                        + ", so that it follows the address"
+        String newProblem = addressHasMoved
+                ? followed.address() + " now leads to another primary, whose writes this copy lacks. Restart "
+                        + commandName + ", so that it follows the address"
                 : null;
         for (Node former : formerPrimaries) {
-            Split split = splits.computeIfAbsent(former.address(), address -> new Split(address, followed.address()));
-            if (former.reachable() || split.policy.isAbandoned()) {
-                Activity atFollowed = split.followedProbe.poll(followed);
-                Activity atFormer = split.uriProbe.poll(former);
-                split.policy.update(atFormer, atFollowed, clock.getAsLong());
+            PrimaryPair pair =
+                    pairs.computeIfAbsent(former.address(), address -> new PrimaryPair(address, followed.address()));
+            if (former.reachable() || pair.policy.isAbandoned()) {
+                Activity atFollowed = pair.followedProbe.poll(followed);
+                Activity atFormer = pair.uriProbe.poll(former);
+                pair.policy.update(atFormer, atFollowed, nanoClock.getAsLong());
                 if (atFormer != Activity.UNREACHABLE) {
                     primaryRunIds.replace(former.address(), former.runId());
                 }
             } else {
-                splits.remove(former.address()); // or a flush in the meantime would count as a later one
+                pairs.remove(former.address()); // or a flush in the meantime would count as a later one
             }
-            if (split.policy.isAbandoned()) {
-                found = former.address() + " is still a primary, and has writes that this copy of " + followed.address()
-                        + " lacks. If your application uses it, restart " + command + ". If not, make it a replica";
+            if (pair.policy.isAbandoned()) {
+                newProblem = former.address() + " is still a primary, and has writes that this copy of "
+                        + followed.address() + " lacks. If your application uses it, restart " + commandName
+                        + ". If not, make it a replica";
             }
         }
-        problem = found;
+        problem = newProblem;
         if (formerPrimaries.isEmpty() && !addressMoves.leadsElsewhere()) {
-            holdsFlush = false;
+            isFlushBlocked = false;
         }
-        if (splits.isEmpty()) {
+        if (pairs.isEmpty()) {
             connections.close();
         }
     }
@@ -177,16 +179,16 @@ public final class AbandonmentWatcher implements AutoCloseable {
      */
     public synchronized void checkNotAbandoned() throws RetryLaterException, InterruptedException {
         poll();
-        if (problem != null || holdsFlush) {
-            throw paused();
+        if (problem != null || isFlushBlocked) {
+            throw pausedException();
         }
     }
 
     /** The same before a flush, which then waits until the other primary is demoted. */
     public synchronized void checkBeforeFlush() throws RetryLaterException, InterruptedException {
         poll();
-        if (problem != null || holdsFlush) {
-            throw holdFlush();
+        if (problem != null || isFlushBlocked) {
+            throw blockFlush();
         }
     }
 
@@ -197,31 +199,31 @@ public final class AbandonmentWatcher implements AutoCloseable {
      * @throws RetryLaterException while the followed server is abandoned, if it may have been flushed since
      */
     public void checkNotFlushed(boolean deletes) throws RetryLaterException, InterruptedException {
-        if (problem == null && !holdsFlush && !(deletes && isStandalone())) {
+        if (problem == null && !isFlushBlocked && !(deletes && isStandalone())) {
             return;
         }
         synchronized (this) {
             poll();
             // After a move, no new connection can ask the followed server about flushes.
-            if (holdsFlush
+            if (isFlushBlocked
                     || (deletes && addressHasMoved)
-                    || splits.values().stream().anyMatch(split -> split.policy.isFlushed())) {
-                throw holdFlush();
+                    || pairs.values().stream().anyMatch(pair -> pair.policy.isFlushed())) {
+                throw blockFlush();
             }
             if (deletes
-                    && splits.values().stream()
-                            .anyMatch(split -> split.policy.isAbandoned() && !split.followedProbe.seesFlushes())) {
-                throw paused();
+                    && pairs.values().stream()
+                            .anyMatch(pair -> pair.policy.isAbandoned() && !pair.followedProbe.canDetectFlushes())) {
+                throw pausedException();
             }
         }
     }
 
-    private RetryLaterException holdFlush() {
-        holdsFlush = true;
-        return paused();
+    private RetryLaterException blockFlush() {
+        isFlushBlocked = true;
+        return pausedException();
     }
 
-    private RetryLaterException paused() {
+    private RetryLaterException pausedException() {
         return new RetryLaterException(
                 "the copy is paused, so that a flush does not empty the target: "
                         + (problem != null

@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.source.AbandonmentPolicy.Activity;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.source.AbandonmentPolicy.Activity;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.internal.InfoText;
 import java.util.Optional;
@@ -11,8 +11,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects that new connections to the followed address reach another primary, which gets writes, while the open ones stay with the
- * former. One thread polls, and any may read the verdict.
+ * Detects that the source's address has moved: new connections reach another primary, which gets writes, while the copy's open connections
+ * stay with the former, now abandoned, one. One thread polls, and any may read the result.
  */
 public final class AddressMoveDetector {
 
@@ -24,54 +24,54 @@ public final class AddressMoveDetector {
     private final SourceNodes connections;
     private AbandonmentPolicy policy = new AbandonmentPolicy();
     private WriteProbe probe;
-    private long polledAt;
+    private long lastPollNanos;
     private @Nullable String followedRunId;
     private int returns;
     private volatile @Nullable String otherRunId;
     private volatile @Nullable String abandonedRunId;
 
     /** @param connections not shared, since each poll needs a new connection */
-    AddressMoveDetector(SourceNodes connections, long now) {
+    AddressMoveDetector(SourceNodes connections, long nowNanos) {
         this.connections = connections;
         this.probe = new WriteProbe(connections, null);
-        this.polledAt = now;
+        this.lastPollNanos = nowNanos;
     }
 
-    void pollIfDue(Node followed, long now) throws InterruptedException {
+    void pollIfDue(Node followed, long nowNanos) throws InterruptedException {
         String runId = followed.runId();
-        if (runId == null || !followed.reachable() || now - polledAt < INTERVAL_NANOS) {
+        if (runId == null || !followed.reachable() || nowNanos - lastPollNanos < INTERVAL_NANOS) {
             return;
         }
-        polledAt = now;
+        lastPollNanos = nowNanos;
         if (!runId.equals(followedRunId)) {
             returns = 0;
             reset(runId);
         }
         Activity activity = Activity.UNREACHABLE;
         try (connections) {
-            String reached = otherServer(connections.of(followed), runId)
+            String reachedRunId = otherServer(connections.connectionTo(followed), runId)
                     .map(info -> info.field("run_id"))
                     .orElse(null);
-            if (reached == null || returns >= MAX_RETURNS) {
+            if (reachedRunId == null || returns >= MAX_RETURNS) {
                 returns += otherRunId == null ? 0 : 1;
                 reset(runId);
-            } else if (!reached.equals(otherRunId)) {
+            } else if (!reachedRunId.equals(otherRunId)) {
                 reset(runId);
-                otherRunId = reached;
+                otherRunId = reachedRunId;
             } else {
                 activity = probe.poll(followed);
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             // The policy ends the verdict if this lasts.
         }
-        policy.update(activity, Activity.UNREACHABLE, now);
+        policy.update(activity, Activity.UNREACHABLE, nowNanos);
         abandonedRunId = policy.isAbandoned() ? runId : null;
     }
 
     /** The INFO of the server that a new connection has reached; empty if that is the process with this run ID. */
     public static Optional<InfoText> otherServer(ServerConnection fresh, String runId)
             throws RetryLaterException, InterruptedException {
-        return Optional.of(fresh.ask("INFO").info()).filter(info -> !runId.equals(info.field("run_id")));
+        return Optional.of(fresh.call("INFO").info()).filter(info -> !runId.equals(info.field("run_id")));
     }
 
     private void reset(String runId) {

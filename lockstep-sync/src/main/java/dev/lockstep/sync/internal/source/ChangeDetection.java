@@ -1,23 +1,23 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ChangeFeed;
-import dev.lockstep.sync.internal.server.CommandTrial;
+import dev.lockstep.sync.internal.server.CommandProbe;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a copy key by key learns which keys have changed.
+ * How a key-by-key copy (used where PSYNC is refused) learns which source keys have changed.
  *
- * @param certain whether the servers are known to report all changes; if not, a round has to show it
- * @param why the servers' answers that ruled out the better kinds; empty for tracking
+ * @param certain whether the servers are known to report all changes; if not, a full scan has to confirm it
+ * @param fallbackReason the servers' replies that ruled out the better kinds; empty for tracking
  */
-public record ChangeDetection(Kind kind, boolean certain, String why) {
+public record ChangeDetection(Kind kind, boolean certain, String fallbackReason) {
 
     /** From the best to the worst. */
     public enum Kind {
@@ -35,21 +35,21 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
     }
 
     private static final String SETTING = "notify-keyspace-events";
-    public static final CommandWords GET_SETTING = CommandWords.of("CONFIG", "GET", SETTING);
+    public static final RespCommand GET_SETTING = RespCommand.of("CONFIG", "GET", SETTING);
 
     private static final ChangeFeed.Listener IGNORE = new ChangeFeed.Listener() {
         @Override
-        public void key(byte[] key) {}
+        public void onKeyChanged(byte[] key) {}
 
         @Override
-        public void flushed() {}
+        public void onFlush() {}
 
         @Override
-        public void broken(String why) {}
+        public void onDisconnected(String reason) {}
     };
 
     /** The best kind that all of these primaries allow. Changes nothing there. */
-    public static ChangeDetection offeredBy(ServerAccess source, List<NodeAddress> primaries)
+    public static ChangeDetection probe(ServerAccess source, List<NodeAddress> primaries)
             throws RetryLaterException, InterruptedException {
         String noTracking = trackingRefusal(source, primaries);
         if (noTracking == null) {
@@ -68,7 +68,7 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
                 }
                 certain &= flags != null;
             }
-            String noEvents = CommandTrial.refusal(
+            String noEvents = CommandProbe.findRefusal(
                     source,
                     node,
                     "PSUBSCRIBE",
@@ -84,7 +84,7 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
     public static @Nullable String trackingRefusal(ServerAccess access, List<NodeAddress> primaries)
             throws RetryLaterException, InterruptedException {
         for (NodeAddress node : primaries) {
-            String refusal = CommandTrial.refusal(
+            String refusal = CommandProbe.findRefusal(
                     access,
                     node,
                     "HELLO 3 or CLIENT TRACKING",
@@ -110,13 +110,13 @@ public record ChangeDetection(Kind kind, boolean certain, String why) {
         return switch (kind) {
             case TRACKING -> "CLIENT TRACKING tells which keys change";
             case EVENTS ->
-                "Keyspace events tell which keys change (" + why + ")"
+                "Keyspace events tell which keys change (" + fallbackReason + ")"
                         + (certain
                                 ? ""
                                 : ". The source does not show whether notify-keyspace-events holds E and A, so rounds read all"
                                         + " keys again and again until events are seen to tell of every change");
             case NONE ->
-                "Nothing tells which keys change (" + why
+                "Nothing tells which keys change (" + fallbackReason
                         + "), so rounds read all keys again and again, and the target lags by a round";
         };
     }

@@ -2,14 +2,14 @@ package dev.lockstep.sync.internal.source;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ScanPage;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -19,17 +19,19 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the keys of a source's primary that a mapping would turn into one. It only reads. */
+/**
+ * Finds keys of a source primary that would collide in the target under the user's mapping of databases and key prefixes. It only reads.
+ */
 public final class KeyConflicts {
 
-    private static final int MOST_NAMED = 10;
+    private static final int MAX_REPORTED = 10;
 
     private KeyConflicts() {}
 
     /** The first few conflicts, as text for the user; null if there is none. Scans the keys, unless none can conflict. */
-    public static @Nullable String find(ServerConnection node, Selection selection)
+    public static @Nullable String find(ServerConnection node, KeySelection selection)
             throws RetryLaterException, InterruptedException {
-        if (selection.map().isNone()) {
+        if (selection.mapping().isIdentity()) {
             return null;
         }
         List<Integer> unscanned = new ArrayList<>(node.keyspace().stream()
@@ -37,54 +39,54 @@ public final class KeyConflicts {
                 .map(Keyspace::database)
                 .filter(selection::hasSourceDatabase)
                 .toList());
-        Set<String> found = new LinkedHashSet<>();
+        Set<String> conflicts = new LinkedHashSet<>();
         while (!unscanned.isEmpty()) {
             int database = unscanned.remove(0);
             List<Integer> merged = selection.mergedWith(database).stream()
                     .filter(unscanned::contains)
                     .toList();
-            if (!merged.isEmpty() || selection.map().mayConflict()) {
-                scan(node, database, merged, selection, found);
+            if (!merged.isEmpty() || selection.mapping().mayConflict()) {
+                scan(node, database, merged, selection, conflicts);
             }
         }
-        return found.isEmpty()
+        return conflicts.isEmpty()
                 ? null
-                : String.join("; ", found.stream().limit(MOST_NAMED).toList())
-                        + (found.size() > MOST_NAMED ? "; and more" : "");
+                : String.join("; ", conflicts.stream().limit(MAX_REPORTED).toList())
+                        + (conflicts.size() > MAX_REPORTED ? "; and more" : "");
     }
 
     private static void scan(
-            ServerConnection node, int database, List<Integer> merged, Selection selection, Set<String> found)
+            ServerConnection node, int database, List<Integer> merged, KeySelection selection, Set<String> conflicts)
             throws RetryLaterException, InterruptedException {
         String cursor = ScanPage.START;
         do {
-            ScanPage page = node.scanAll(database, cursor);
+            ScanPage page = node.scanLargePage(database, cursor);
             cursor = page.cursor();
             List<byte[]> keys = page.keys().stream()
-                    .filter(key -> selection.takesAtSource(DatabaseKey.of(database, key)))
+                    .filter(key -> selection.selectsSourceKey(DatabaseKey.of(database, key)))
                     .toList();
             keys.stream()
-                    .map(selection.map()::conflict)
+                    .map(selection.mapping()::findConflict)
                     .filter(Objects::nonNull)
-                    .forEach(found::add);
+                    .forEach(conflicts::add);
             for (int other : merged) {
-                for (byte[] key : existing(node, database, existing(node, other, keys))) {
-                    found.add(inBoth(key, database, other));
+                for (byte[] key : existingKeys(node, database, existingKeys(node, other, keys))) {
+                    conflicts.add(describeCollision(key, database, other));
                 }
             }
-        } while (!cursor.equals(ScanPage.START) && found.size() <= MOST_NAMED);
+        } while (!cursor.equals(ScanPage.START) && conflicts.size() <= MAX_REPORTED);
     }
 
     /** Those of these keys that exist in a database. */
-    public static List<byte[]> existing(ServerConnection node, int database, List<byte[]> keys)
+    public static List<byte[]> existingKeys(ServerConnection node, int database, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
         List<byte[]> existing = new ArrayList<>();
         if (!keys.isEmpty()) {
             // A server of a cluster answers with a redirection if it has given the key's slot away.
-            List<Reply> replies = node.askIn(
+            List<Reply> replies = node.callInDatabase(
                     database,
                     keys.stream()
-                            .map(key -> CommandWords.of(ascii("EXISTS"), key))
+                            .map(key -> RespCommand.of(ascii("EXISTS"), key))
                             .toList(),
                     error -> error.code().isRedirect());
             for (int i = 0; i < keys.size(); i++) {
@@ -96,8 +98,8 @@ public final class KeyConflicts {
         return existing;
     }
 
-    public static String inBoth(byte[] key, int one, int other) {
-        return "the key '" + KeyText.brief(key) + "' is in the databases " + Math.min(one, other) + " and "
+    public static String describeCollision(byte[] key, int one, int other) {
+        return "the key '" + KeyText.abbreviate(key) + "' is in the databases " + Math.min(one, other) + " and "
                 + Math.max(one, other) + ", which become one";
     }
 }

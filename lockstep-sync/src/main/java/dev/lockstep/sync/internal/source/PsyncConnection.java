@@ -1,15 +1,15 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolFullException;
-import dev.lockstep.sync.internal.failure.ErrorReplyException;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
@@ -25,8 +25,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One replication connection to one node. It ignores all events after its end. */
-final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake {
+/**
+ * One replication connection to one source node. It performs the PSYNC handshake, and writes what it receives to the spool (an on-disk
+ * buffer), in which a generation is one snapshot with the stream after it. It ignores all events after its end.
+ */
+final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHandler {
 
     /* The server takes sync for a replica. It counts acknowledging replicas for WAIT, and FAILOVER promotes one that
      * has acknowledged everything. Neither may apply to sync, whose data cannot be read or promoted. (A primary that
@@ -48,12 +51,12 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     private static final Logger LOG = LoggerFactory.getLogger(PsyncConnection.class);
 
     /** In a failover, the promoted replica seems to have left its shard until the others learn of it. */
-    private static final int MOST_TICKS_DETACHED = 15;
+    private static final int MAX_DETACHED_TICKS = 15;
 
     /** After so many silent ticks a node counts as dead if it answers no other connection either. */
-    private static final int FEW_SILENT_TICKS = 2;
+    private static final int MIN_SILENT_TICKS = 2;
 
-    private static final String NO_PORT = "65536";
+    private static final String INVALID_PORT = "65536";
     private static final int FIRST_ACKNOWLEDGEMENTS = 20;
     private static final int FIRST_ACKNOWLEDGEMENT_MILLIS = 50;
 
@@ -66,16 +69,16 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     private final PsyncDecoder decoder = new PsyncDecoder(this);
     private @Nullable ServerLink link;
     private @Nullable Generation generation;
-    private boolean copying;
+    private boolean receivingSnapshot;
     private boolean streaming;
     private boolean hasReceived;
     private int silentTicks;
     private int ticksDetached;
     private boolean saveFailed;
     private ReplicaFitness fitness = ReplicaFitness.FIT;
-    private @Nullable String doubtAboutKeys;
+    private @Nullable String keyMismatchReason;
     private boolean keysUncompared;
-    private @Nullable ReplicationInfo server;
+    private @Nullable ReplicationInfo serverInfo;
 
     PsyncConnection(
             NodeAddress node,
@@ -92,20 +95,20 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
         this.owner = owner;
     }
 
-    private boolean isOver() {
+    private boolean isEnded() {
         return !owner.isCurrent(this);
     }
 
-    void opened(ServerLink newLink) {
+    void onOpened(ServerLink newLink) {
         link = newLink;
-        if (isOver()) {
+        if (isEnded()) {
             newLink.close();
             return;
         }
         tick();
-        ask(CommandWords.of("PING"), () -> {
+        sendThen(RespCommand.of("PING"), () -> {
             if (settings.hideFromSentinel()) {
-                ask(CommandWords.of("REPLCONF", "listening-port", NO_PORT), this::beginHandshake);
+                sendThen(RespCommand.of("REPLCONF", "listening-port", INVALID_PORT), this::beginHandshake);
             } else {
                 beginHandshake();
             }
@@ -114,63 +117,64 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     /** See {@link ReplicaHandshake} for why it depends on the server. */
     private void beginHandshake() {
-        link().ask(CommandWords.of("INFO"), reply -> {
+        link().sendCommand(RespCommand.of("INFO"), reply -> {
             InfoText info = reply.info();
             saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
-            ReplicationInfo seen = reply.replication();
-            if (seen == null || seen.role() == Role.PRIMARY) {
+            ReplicationInfo replication = reply.replication();
+            if (replication == null || replication.role() == Role.PRIMARY) {
                 sendHandshake(ReplicaHandshake.of(info));
-            } else if (offersToContinue(seen, info)) {
-                // Waiting for the primary could cost the place in the replica's backlog.
-                greetReplica(info, new InfoText(""));
+            } else if (canResume(replication, info)) {
+                // While waiting for the primary, the needed offset could drop out of the replica's backlog.
+                handshakeWithReplica(info, new InfoText(""));
             } else {
-                owner.askPrimary(primary -> greetReplica(info, primary));
+                owner.fetchPrimaryInfo(primary -> handshakeWithReplica(info, primary));
             }
         });
     }
 
     /** Whether the node's backlog has the spool's next byte, so that no snapshot is needed. */
-    private boolean offersToContinue(ReplicationInfo seen, InfoText info) {
+    private boolean canResume(ReplicationInfo replication, InfoText info) {
         Generation current = spool.current();
-        if (current == null || !current.canContinue() || !current.isContinuedBy(seen)) {
+        if (current == null || !current.canContinue() || !current.isContinuedBy(replication)) {
             return false;
         }
-        long last = seen.offsetIn(current.history());
-        return current.end() <= last && current.end() + 1 >= info.number("repl_backlog_first_byte_offset", 0);
+        long last = replication.offsetIn(current.replicationId());
+        return current.endOffset() <= last
+                && current.endOffset() + 1 >= info.number("repl_backlog_first_byte_offset", 0);
     }
 
-    private void greetReplica(InfoText info, InfoText primary) {
+    private void handshakeWithReplica(InfoText info, InfoText primary) {
         keysUncompared = !ReplicaFitness.canCompareKeys(info, primary);
-        doubtAboutKeys = ReplicaFitness.doubtAboutKeys(info, primary);
+        keyMismatchReason = ReplicaFitness.keyMismatchReason(info, primary);
         sendHandshake(ReplicaHandshake.of(info));
     }
 
-    private void sendHandshake(List<CommandWords> commands) {
-        if (isOver()) {
+    private void sendHandshake(List<RespCommand> commands) {
+        if (isEnded()) {
             return;
         }
         if (commands.isEmpty()) {
             psyncWhenFit();
         } else {
-            ask(commands.get(0), () -> sendHandshake(commands.subList(1, commands.size())));
+            sendThen(commands.get(0), () -> sendHandshake(commands.subList(1, commands.size())));
         }
     }
 
     private void psyncWhenFit() {
-        link().ask(CommandWords.of("INFO", "replication"), reply -> {
-            if (isOver()) {
+        link().sendCommand(RespCommand.of("INFO", "replication"), reply -> {
+            if (isEnded()) {
                 return;
             }
             hasReceived = true;
-            server = reply.replication();
-            fitness = server == null
+            serverInfo = reply.replication();
+            fitness = serverInfo == null
                     ? ReplicaFitness.FIT
-                    : ReplicaFitness.of(node, server, owner.nodes().primary());
+                    : ReplicaFitness.of(node, serverInfo, owner.nodes().primary());
             switch (fitness) {
                 case FIT -> psync();
                 // In a failover the old primary's last writes are lost. Reading them meanwhile would cost a full copy.
                 case BRANCHED ->
-                    loop.schedule(this::psyncWhenFit, settings.firstDelay().toNanos(), TimeUnit.NANOSECONDS);
+                    loop.schedule(this::psyncWhenFit, settings.initialBackoff().toNanos(), TimeUnit.NANOSECONDS);
                 case FOREIGN -> leaveDetached();
             }
         });
@@ -178,35 +182,35 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     private void leaveDetached() {
         owner.nodes().avoid(node);
-        lost(node + " no longer follows the primary of its shard");
+        onClosed(node + " no longer follows the primary of its shard");
     }
 
     /** Returns whether it has ended the connection, because the snapshot must come from another node. */
     private boolean leaveIfKeysMayDiffer() {
         Node primary = owner.nodes().primary();
-        if (doubtAboutKeys == null || (primary != null && primary.address().equals(node))) {
+        if (keyMismatchReason == null || (primary != null && primary.address().equals(node))) {
             return false;
         }
-        if (settings.psync().isUnknownAtPrimary(node, primary)) {
+        if (settings.psyncName().isUnknownAtPrimary(node, primary)) {
             LOG.warn(
                     "The snapshot of {} may differ from its primary's keys, because {}. Check with lockstep verify",
                     node,
-                    doubtAboutKeys);
-            doubtAboutKeys = null;
+                    keyMismatchReason);
+            keyMismatchReason = null;
             return false;
         }
-        LOG.warn("The snapshot comes from another node than {}, because {}", node, doubtAboutKeys);
+        LOG.warn("The snapshot comes from another node than {}, because {}", node, keyMismatchReason);
         owner.nodes().avoid(node);
         owner.tryAnotherNode();
         return true;
     }
 
-    private void ask(CommandWords command, Runnable then) {
-        link().ask(command, reply -> {
+    private void sendThen(RespCommand command, Runnable then) {
+        link().sendCommand(command, reply -> {
             hasReceived = true;
             if (reply instanceof Reply.Failure failure) {
-                refused(failure.text());
-            } else if (!isOver()) {
+                onRefused(failure.text());
+            } else if (!isEnded()) {
                 then.run();
             }
         });
@@ -218,22 +222,24 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
 
     private void psync() {
         Generation current = spool.current();
-        CommandWords command = settings.psync().at(node).command("?", "-1");
+        RespCommand command = settings.psyncName().forNode(node).command("?", "-1");
         if (current != null && current.canContinue()) {
             generation = current;
-            if (server == null || current.isContinuedBy(server)) {
-                command = settings.psync().at(node).command(current.history(), Long.toString(current.end() + 1));
+            if (serverInfo == null || current.isContinuedBy(serverInfo)) {
+                command = settings.psyncName()
+                        .forNode(node)
+                        .command(current.replicationId(), Long.toString(current.endOffset() + 1));
             }
         } else if (leaveIfKeysMayDiffer()) {
             return;
         }
         // Without the command, whose name is a secret if the server has renamed it.
         LOG.debug("Waiting for {} to answer PSYNC", node);
-        link().stream(command, this::received);
+        link().stream(command, this::onBytes);
     }
 
-    private void received(ByteBuf bytes) {
-        if (isOver()) {
+    private void onBytes(ByteBuf bytes) {
+        if (isEnded()) {
             return;
         }
         hasReceived = true;
@@ -241,22 +247,22 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             decoder.feed(bytes);
         } catch (IOException e) {
             boolean full = e instanceof SpoolFullException;
-            String why = full ? String.valueOf(e.getMessage()) : "the spool cannot be written: " + e;
-            if (copying) {
-                owner.stop("The full copy from " + node + " was given up: " + why);
+            String reason = full ? String.valueOf(e.getMessage()) : "the spool cannot be written: " + e;
+            if (receivingSnapshot) {
+                owner.stop("The full copy from " + node + " was given up: " + reason);
             } else {
-                owner.pause("Nothing is received from " + node + ": " + why, full);
+                owner.pause("Nothing is received from " + node + ": " + reason, full);
             }
         }
     }
 
     @Override
-    public void copyBegins(String history, long offset) throws IOException {
-        // A primary without a backlog begins a new history for its first replica.
-        if (server != null
-                && server.role() == Role.REPLICA
-                && !history.equals(server.position().history())) {
-            lost("its history changed while it was asked");
+    public void onFullResync(String replicationId, long offset) throws IOException {
+        // A primary without a backlog creates a new replication ID for its first replica.
+        if (serverInfo != null
+                && serverInfo.role() == Role.REPLICA
+                && !replicationId.equals(serverInfo.position().history())) {
+            onClosed("its history changed while it was asked");
             return;
         }
         if (leaveIfKeysMayDiffer()) {
@@ -269,15 +275,16 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
                     node);
         }
         Generation before = generation;
-        String why = before == null
+        String reason = before == null
                 ? "the spool had nothing to continue"
-                : node + " could not continue " + before + " and offered " + history.substring(0, 8) + "@" + offset;
-        copying = true;
-        Generation begun = spool.beginCopy(history, offset);
-        generation = begun;
-        LOG.debug("Full resynchronization from {}, waiting for its snapshot: {}", node, why);
+                : node + " could not continue " + before + " and offered " + replicationId.substring(0, 8) + "@"
+                        + offset;
+        receivingSnapshot = true;
+        Generation newGeneration = spool.beginCopy(replicationId, offset);
+        generation = newGeneration;
+        LOG.debug("Full resynchronization from {}, waiting for its snapshot: {}", node, reason);
         owner.setState(new SourceState.Copying());
-        listener.copyBegan(begun, before, node, why);
+        listener.onFullCopyStarted(newGeneration, before, node, reason);
     }
 
     private Generation generation() {
@@ -293,51 +300,56 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     }
 
     @Override
-    public void snapshotBegins(long length) throws IOException {
+    public void onSnapshotStart(long length) throws IOException {
         LOG.debug("Receiving the snapshot of {}", node);
         if (length >= 0) {
-            snapshot().expect(length);
+            snapshot().setExpectedLength(length);
         }
     }
 
     @Override
-    public void snapshot(ByteBuf bytes) throws IOException {
+    public void onSnapshotData(ByteBuf bytes) throws IOException {
         snapshot().append(bytes);
     }
 
     @Override
-    public void snapshotEnds() {
+    public void onSnapshotEnd() {
         Generation current = generation();
-        current.snapshotComplete();
-        stream(current, current.end());
-        listener.snapshotArrived(current);
+        current.markSnapshotComplete();
+        startStreaming(current, current.endOffset());
+        listener.onSnapshotReceived(current);
     }
 
     @Override
-    public void continued(String history) throws IOException {
+    public void onContinue(String replicationId) throws IOException {
         Generation current = generation();
-        if (server != null
-                && !history.isEmpty()
-                && !history.equals(server.position().history())) {
-            lost("its history changed while it was asked"); // so it may lack what the target holds
+        if (serverInfo != null
+                && !replicationId.isEmpty()
+                && !replicationId.equals(serverInfo.position().history())) {
+            onClosed("its history changed while it was asked"); // so it may lack what the target holds
             return;
         }
-        if (!history.isEmpty()) {
-            current.continuedAs(history);
+        if (!replicationId.isEmpty()) {
+            current.switchReplicationId(replicationId);
         }
-        stream(current, server == null ? current.end() : server.position().offset());
-        listener.continued(current, node);
+        startStreaming(
+                current,
+                serverInfo == null ? current.endOffset() : serverInfo.position().offset());
+        listener.onStreamResumed(current, node);
     }
 
-    /** @param written how much of the stream the server had written before this connection was made */
-    private void stream(Generation current, long written) {
+    /** @param serverOffset how much of the stream the server had written before this connection was made */
+    private void startStreaming(Generation current, long serverOffset) {
         current.arrivals()
-                .connected(current.end(), written, settings.wallClock().getAsLong());
-        copying = false;
+                .onConnected(
+                        current.endOffset(),
+                        serverOffset,
+                        settings.wallClockMillis().getAsLong());
+        receivingSnapshot = false;
         streaming = true;
-        owner.nodes().avoidNone();
-        link().pace();
-        LOG.debug("Receiving the replication stream of {} from offset {}", node, current.end());
+        owner.nodes().clearAvoided();
+        link().enablePacing();
+        LOG.debug("Receiving the replication stream of {} from offset {}", node, current.endOffset());
         owner.setState(new SourceState.Streaming(current));
         acknowledgeRepeatedly(FIRST_ACKNOWLEDGEMENTS);
     }
@@ -347,7 +359,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
      * before it has noticed the end of its child process.
      */
     private void acknowledgeRepeatedly(int times) {
-        if (isOver() || times == 0) {
+        if (isEnded() || times == 0) {
             return;
         }
         acknowledge(generation());
@@ -355,32 +367,33 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
     }
 
     private void acknowledge(Generation current) {
-        boolean isReplica = server != null && server.role() == Role.REPLICA;
-        String offset = isReplica ? Long.toString(current.end()) : "0";
+        boolean isReplica = serverInfo != null && serverInfo.role() == Role.REPLICA;
+        String offset = isReplica ? Long.toString(current.endOffset()) : "0";
         ByteBuf request = link().buffer(64);
-        CommandWords.of("REPLCONF", "ACK", offset).writeTo(request);
+        RespCommand.of("REPLCONF", "ACK", offset).writeTo(request);
         link().send(request, 0, reply -> {});
     }
 
     @Override
-    public void stream(ByteBuf bytes) throws IOException {
+    public void onStreamData(ByteBuf bytes) throws IOException {
         Generation current = generation();
         current.append(bytes);
-        current.arrivals().arrived(current.end(), settings.wallClock().getAsLong());
+        current.arrivals()
+                .onReceived(current.endOffset(), settings.wallClockMillis().getAsLong());
     }
 
     private void tick() {
-        if (isOver()) {
+        if (isEnded()) {
             return;
         }
         String silence = silenceIfDead();
         if (silence != null) {
-            lost(node + " has sent nothing for " + silence);
+            onClosed(node + " has sent nothing for " + silence);
             return;
         }
         // A detached node goes on sending pings, but none of the shard's writes.
         ticksDetached = fitness == ReplicaFitness.BRANCHED || owner.nodes().hasLeft(node) ? ticksDetached + 1 : 0;
-        if (ticksDetached >= MOST_TICKS_DETACHED) {
+        if (ticksDetached >= MAX_DETACHED_TICKS) {
             leaveDetached();
             return;
         }
@@ -388,75 +401,76 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.Intake 
             owner.resetBackoff();
             acknowledge(generation());
         }
-        loop.schedule(this::tick, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
+        loop.schedule(this::tick, settings.ackInterval().toNanos(), TimeUnit.NANOSECONDS);
     }
 
     /** Counts a tick. Returns the length of the node's silence as text if the node counts as dead, else null. */
     private @Nullable String silenceIfDead() {
         silentTicks = hasReceived ? 0 : silentTicks + 1;
         hasReceived = false;
-        long millis = settings.acknowledge().multipliedBy(silentTicks).toMillis();
-        if (millis >= settings.silence().toMillis()) {
-            return settings.silence().toMillis() + " ms";
+        long millis = settings.ackInterval().multipliedBy(silentTicks).toMillis();
+        if (millis >= settings.idleTimeout().toMillis()) {
+            return settings.idleTimeout().toMillis() + " ms";
         }
         // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
-        return silentTicks >= FEW_SILENT_TICKS && !owner.nodes().answers(node)
+        return silentTicks >= MIN_SILENT_TICKS && !owner.nodes().isReachable(node)
                 ? millis + " ms, and answers nobody else"
                 : null;
     }
 
     @Override
-    public void refused(String error) {
-        if (isOver()) {
+    public void onRefused(String error) {
+        if (isEnded()) {
             return;
         }
-        String why = PsyncRefusal.explain(node, error, settings.psync().at(node).hiddenIn(error));
-        if (PsyncRefusal.isFinal(error)) {
-            owner.stop(why);
+        String reason = PsyncRefusal.explain(
+                node, error, settings.psyncName().forNode(node).redact(error));
+        if (PsyncRefusal.isPermanent(error)) {
+            owner.stop(reason);
         } else {
-            owner.refused(why);
+            owner.onRefused(reason);
         }
     }
 
     @Override
-    public void answeredAsToSync() {
-        owner.stop(PsyncRefusal.answeredAsToSync(node));
+    public void onLegacySyncReply() {
+        owner.stop(PsyncRefusal.legacySyncReply(node));
     }
 
     /** The attempt to connect has failed. The failure's message names the node. */
-    void notOpened(Throwable failure) {
-        if (isOver()) {
+    void onOpenFailed(Throwable failure) {
+        if (isEnded()) {
             return;
         }
-        String why = RetryLaterException.causes(failure);
-        if (failure instanceof ErrorReplyException reply && PsyncRefusal.isFinal(reply.error())) {
-            owner.stop(PsyncRefusal.explain(node, reply.error(), why));
+        String reason = RetryLaterException.describeCauses(failure);
+        if (failure instanceof ErrorReplyException reply && PsyncRefusal.isPermanent(reply.error())) {
+            owner.stop(PsyncRefusal.explain(node, reply.error(), reason));
         } else {
-            owner.refused(why);
+            owner.onRefused(reason);
         }
     }
 
     @Override
-    public void lost(String why) {
-        if (isOver()) {
+    public void onClosed(String reason) {
+        if (isEnded()) {
             return;
         }
-        String text = copying ? PsyncRefusal.brokenSnapshot(node, why, saveFailed) : node + ": " + why;
-        if (streaming || copying) {
-            owner.lost(text);
+        String text = receivingSnapshot ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed) : node + ": " + reason;
+        if (streaming || receivingSnapshot) {
+            owner.onConnectionLost(text);
         } else {
-            owner.refused(text);
+            owner.onRefused(text);
         }
     }
 
     /** Ends the connection. An incomplete snapshot is discarded, since no server can continue it. */
-    void end(String why) {
+    void end(String reason) {
         decoder.stop();
         if (link != null) {
             link.close();
         }
-        if (copying && generation != null && !generation.canContinue()) {
-            spool.abandon(generation, why);
+        if (receivingSnapshot && generation != null && !generation.canContinue()) {
+            spool.abandon(generation, reason);
         }
     }
 }

@@ -20,45 +20,45 @@ final class PsyncDecoder {
      * are not: there every byte counts for the offset. */
 
     /** Receives the decoded parts. An exception that it throws ends the connection. */
-    interface Intake {
+    interface PsyncHandler {
         /** A full copy begins: its snapshot is of this position. */
-        void copyBegins(String history, long offset) throws IOException;
+        void onFullResync(String replicationId, long offset) throws IOException;
 
         /** The snapshot has so many bytes; -1 if the server does not know. */
-        void snapshotBegins(long length) throws IOException;
+        void onSnapshotStart(long length) throws IOException;
 
-        void snapshot(ByteBuf bytes) throws IOException;
+        void onSnapshotData(ByteBuf bytes) throws IOException;
 
-        void snapshotEnds() throws IOException;
+        void onSnapshotEnd() throws IOException;
 
-        /** The stream continues at the requested offset. An empty history means the requested one. */
-        void continued(String history) throws IOException;
+        /** The stream continues at the requested offset. An empty replication ID means the requested one. */
+        void onContinue(String replicationId) throws IOException;
 
-        void stream(ByteBuf bytes) throws IOException;
+        void onStreamData(ByteBuf bytes) throws IOException;
 
         /** The server refused with this error. Nothing follows. */
-        void refused(String error);
+        void onRefused(String error);
 
         /** The server sends a snapshot at once, because it took the command for SYNC: it tells the two apart by the name sent. */
-        void answeredAsToSync();
+        void onLegacySyncReply();
     }
 
     private enum Phase {
-        ANSWER,
-        FRAME,
-        LENGTH,
-        MARKER,
+        REPLY_LINE,
+        SNAPSHOT_HEADER,
+        SNAPSHOT_BY_LENGTH,
+        SNAPSHOT_UNTIL_MARKER,
         STREAM,
-        OVER
+        STOPPED
     }
 
     private static final int MARKER_LENGTH = 40;
     private static final int MAX_LINE = 1024;
 
-    private final Intake intake;
+    private final PsyncHandler handler;
     private final StringBuilder line = new StringBuilder();
-    private Phase phase = Phase.ANSWER;
-    private long left;
+    private Phase phase = Phase.REPLY_LINE;
+    private long snapshotBytesLeft;
     private byte[] marker = new byte[0];
     private int[] fallback = new int[0];
     private int matched;
@@ -66,43 +66,43 @@ final class PsyncDecoder {
     /** The pairs of neighbouring bytes in the marker. */
     private final BitSet pairs = new BitSet();
 
-    PsyncDecoder(Intake intake) {
-        this.intake = intake;
+    PsyncDecoder(PsyncHandler handler) {
+        this.handler = handler;
     }
 
     /**
-     * Takes all of these bytes.
+     * Consumes all of these bytes.
      *
      * @throws OperatorNeededException if this is not how a server answers
-     * @throws IOException what the intake throws
+     * @throws IOException what the handler throws
      */
     void feed(ByteBuf bytes) throws IOException {
         while (bytes.isReadable()) {
             switch (phase) {
-                case ANSWER -> {
+                case REPLY_LINE -> {
                     if (readLine(bytes)) {
-                        answer(takeLine());
+                        parseReply(takeLine());
                     }
                 }
-                case FRAME -> {
+                case SNAPSHOT_HEADER -> {
                     if (readLine(bytes)) {
-                        frame(takeLine());
+                        parseSnapshotHeader(takeLine());
                     }
                 }
-                case LENGTH -> readByLength(bytes);
-                case MARKER -> readUntilMarker(bytes);
+                case SNAPSHOT_BY_LENGTH -> readByLength(bytes);
+                case SNAPSHOT_UNTIL_MARKER -> readUntilMarker(bytes);
                 case STREAM -> {
-                    intake.stream(bytes);
+                    handler.onStreamData(bytes);
                     bytes.skipBytes(bytes.readableBytes());
                 }
-                case OVER -> bytes.skipBytes(bytes.readableBytes());
+                case STOPPED -> bytes.skipBytes(bytes.readableBytes());
             }
         }
     }
 
     /** Ignores all further bytes, also the rest of those that it is being fed. */
     void stop() {
-        phase = Phase.OVER;
+        phase = Phase.STOPPED;
     }
 
     /** Whether a line that is not empty is complete now. */
@@ -128,39 +128,41 @@ final class PsyncDecoder {
         return text;
     }
 
-    private void answer(String text) throws IOException {
+    private void parseReply(String text) throws IOException {
         if (text.isEmpty()) {
             return;
         }
         if (text.startsWith("-")) {
-            phase = Phase.OVER;
-            intake.refused(text.substring(1));
+            phase = Phase.STOPPED;
+            handler.onRefused(text.substring(1));
             return;
         }
         if (text.matches("\\$(EOF:.{40}|\\d{2,})")) {
-            phase = Phase.OVER;
-            intake.answeredAsToSync();
+            phase = Phase.STOPPED;
+            handler.onLegacySyncReply();
             return;
         }
         String[] words = text.split(" ", -1);
-        if (words[0].equals("+FULLRESYNC") && words.length == 3 && isHistory(words[1]) && isNumber(words[2])) {
-            phase = Phase.FRAME;
-            intake.copyBegins(words[1], Long.parseLong(words[2]));
-        } else if (words[0].equals("+CONTINUE") && words.length <= 2 && (words.length == 1 || isHistory(words[1]))) {
+        if (words[0].equals("+FULLRESYNC") && words.length == 3 && isReplicationId(words[1]) && isNumber(words[2])) {
+            phase = Phase.SNAPSHOT_HEADER;
+            handler.onFullResync(words[1], Long.parseLong(words[2]));
+        } else if (words[0].equals("+CONTINUE")
+                && words.length <= 2
+                && (words.length == 1 || isReplicationId(words[1]))) {
             phase = Phase.STREAM;
-            intake.continued(words.length == 1 ? "" : words[1]);
+            handler.onContinue(words.length == 1 ? "" : words[1]);
         } else {
             throw unexpected("'" + printable(text) + "'");
         }
     }
 
-    private void frame(String text) throws IOException {
+    private void parseSnapshotHeader(String text) throws IOException {
         if (text.isEmpty()) {
             return;
         }
         if (text.startsWith("-")) {
-            phase = Phase.OVER;
-            intake.refused(text.substring(1));
+            phase = Phase.STOPPED;
+            handler.onRefused(text.substring(1));
         } else if (text.startsWith("$EOF:") && text.length() == 5 + MARKER_LENGTH) {
             marker = text.substring(5).getBytes(StandardCharsets.ISO_8859_1);
             fallback = fallbacks(marker);
@@ -168,13 +170,13 @@ final class PsyncDecoder {
                 pairs.set((marker[i - 1] & 0xff) << 8 | (marker[i] & 0xff));
             }
             matched = 0;
-            phase = Phase.MARKER;
-            intake.snapshotBegins(-1);
+            phase = Phase.SNAPSHOT_UNTIL_MARKER;
+            handler.onSnapshotStart(-1);
         } else if (text.startsWith("$") && isNumber(text.substring(1))) {
-            left = Long.parseLong(text.substring(1));
-            phase = Phase.LENGTH;
-            intake.snapshotBegins(left);
-            if (left == 0) {
+            snapshotBytesLeft = Long.parseLong(text.substring(1));
+            phase = Phase.SNAPSHOT_BY_LENGTH;
+            handler.onSnapshotStart(snapshotBytesLeft);
+            if (snapshotBytesLeft == 0) {
                 throw unexpected("a snapshot of no bytes");
             }
         } else {
@@ -183,12 +185,12 @@ final class PsyncDecoder {
     }
 
     private void readByLength(ByteBuf bytes) throws IOException {
-        int count = (int) Math.min(left, bytes.readableBytes());
-        intake.snapshot(bytes.readSlice(count));
-        left -= count;
-        if (left == 0) {
+        int count = (int) Math.min(snapshotBytesLeft, bytes.readableBytes());
+        handler.onSnapshotData(bytes.readSlice(count));
+        snapshotBytesLeft -= count;
+        if (snapshotBytesLeft == 0) {
             phase = Phase.STREAM;
-            intake.snapshotEnds();
+            handler.onSnapshotEnd();
         }
     }
 
@@ -215,19 +217,19 @@ final class PsyncDecoder {
         int content = heldBefore + (at - from) - matched;
         int ofHeld = Math.min(heldBefore, content);
         if (ofHeld > 0) {
-            intake.snapshot(Unpooled.wrappedBuffer(marker, 0, ofHeld));
+            handler.onSnapshotData(Unpooled.wrappedBuffer(marker, 0, ofHeld));
         }
         if (content > ofHeld) {
-            intake.snapshot(bytes.slice(from, content - ofHeld));
+            handler.onSnapshotData(bytes.slice(from, content - ofHeld));
         }
         bytes.readerIndex(at);
         if (matched == MARKER_LENGTH) {
             phase = Phase.STREAM;
-            intake.snapshotEnds();
+            handler.onSnapshotEnd();
         }
     }
 
-    /** For each length of a match, the longest shorter one that ends with the same bytes. */
+    /** The Knuth-Morris-Pratt table: for each length of a match, the longest shorter one that ends with the same bytes. */
     private static int[] fallbacks(byte[] marker) {
         int[] fallback = new int[marker.length];
         for (int i = 1, length = 0; i < marker.length; ) {
@@ -242,7 +244,7 @@ final class PsyncDecoder {
         return fallback;
     }
 
-    private static boolean isHistory(String word) {
+    private static boolean isReplicationId(String word) {
         return word.matches("[0-9a-zA-Z]{40}");
     }
 
@@ -255,8 +257,8 @@ final class PsyncDecoder {
         return start.replaceAll("[^ -~…]", "?");
     }
 
-    private static OperatorNeededException unexpected(String seen) {
-        return new OperatorNeededException("Expected the answer of a Redis or Valkey server to PSYNC, got " + seen
+    private static OperatorNeededException unexpected(String actual) {
+        return new OperatorNeededException("Expected the answer of a Redis or Valkey server to PSYNC, got " + actual
                 + ". Does a proxy stand between it and this process? Connect to the node itself.");
     }
 }

@@ -9,21 +9,21 @@ final class PsyncRefusal {
     private PsyncRefusal() {}
 
     /** Whether a server never replicates, so that trying again is of no use. */
-    static boolean isFinal(String error) {
+    static boolean isPermanent(String error) {
         return error.toLowerCase(Locale.ROOT).contains("unknown command");
     }
 
     /** A server that gives up a snapshot only closes the connection, and writes the reason to its log. */
-    static String brokenSnapshot(NodeAddress node, String why, boolean saveFailed) {
+    static String brokenSnapshot(NodeAddress node, String reason, boolean saveFailed) {
         return saveFailed
                 ? node + " cannot save a snapshot (rdb_last_bgsave_status:err), and its log says why. Give its folder"
                         + " (CONFIG GET dir) room and write access, or set repl-diskless-sync to yes there"
-                : "the snapshot of " + node + " broke off: " + why
+                : "the snapshot of " + node + " broke off: " + reason
                         + ". If that happens again, the server's log says why,"
                         + " such as no memory for the fork, or client-output-buffer-limit replica";
     }
 
-    static String answeredAsToSync(NodeAddress node) {
+    static String legacySyncReply(NodeAddress node) {
         return node
                 + " answered with a snapshot without a position, as to the old SYNC; expected +FULLRESYNC. A server does so if"
                 + " rename-command has renamed PSYNC. Leave out --psync-command for a copy key by key, or give the"
@@ -44,7 +44,7 @@ final class PsyncRefusal {
             case "NOMASTERLINK", "MASTERDOWN" ->
                 "it is a replica without a connection to its primary; it is tried again, or another node is";
             default ->
-                isFinal(error)
+                isPermanent(error)
                         ? "it does not offer replication, as some managed services do not; ask the provider for PSYNC,"
                                 + " and give its name with --psync-command"
                         : "";

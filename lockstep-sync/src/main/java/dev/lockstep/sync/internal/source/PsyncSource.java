@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.spool.Spool;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.InfoText;
@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives one source shard: connects as a replica to one of its nodes at a time, and writes all that the node sends to a
- * {@link Spool}. {@link SourceState} lists the transitions.
+ * Receives one source shard: connects as a replica to one of its nodes at a time, and writes all that the node sends to a {@link Spool}, an
+ * on-disk buffer. It reconnects with exponential backoff.
  *
  * <p>Everything runs on one event loop, which must not be shared with slow work.
  */
@@ -36,13 +36,13 @@ public final class PsyncSource implements AutoCloseable {
 
     /** Chooses the node to connect to. Called on the event loop; must not block. */
     @FunctionalInterface
-    public interface Nodes {
+    public interface NodeSelector {
         /** The next node, preferably a replica; null if none is known just now. */
         @Nullable
         NodeAddress get();
 
         /** Whether a node answers other connections. */
-        default boolean answers(NodeAddress node) {
+        default boolean isReachable(NodeAddress node) {
             return true;
         }
 
@@ -60,15 +60,15 @@ public final class PsyncSource implements AutoCloseable {
         default void avoid(NodeAddress node) {}
 
         /** A stream has begun. When it ends, the avoided nodes may be fit again. */
-        default void avoidNone() {}
+        default void clearAvoided() {}
     }
 
     /** Enough to log in at a far site. Meanwhile the replica's backlog moves on. */
-    private static final int PRIMARY_SECONDS = 3;
+    private static final int PRIMARY_INFO_TIMEOUT_SECONDS = 3;
 
     private final ServerLinkOpener opener;
     private final EventLoop loop;
-    private final Nodes nodes;
+    private final NodeSelector nodes;
     private final Spool spool;
     private final SourceSettings settings;
     private final SourceListener listener;
@@ -83,7 +83,7 @@ public final class PsyncSource implements AutoCloseable {
     public PsyncSource(
             ServerLinkOpener opener,
             EventLoop loop,
-            Nodes nodes,
+            NodeSelector nodes,
             Spool spool,
             SourceSettings settings,
             SourceListener listener) {
@@ -95,7 +95,7 @@ public final class PsyncSource implements AutoCloseable {
         this.listener = listener;
     }
 
-    /** Starts at the end of the spool's current generation, or with a full copy if there is none. Call it once. */
+    /** Resumes after the last byte in the spool, or starts with a full copy if it is empty. Call it once. */
     public void start() {
         loop.execute(this::connect);
     }
@@ -105,11 +105,11 @@ public final class PsyncSource implements AutoCloseable {
     }
 
     /** Closes the current connection, and chooses a node again. */
-    public void reconnect(String why) {
+    public void reconnect(String reason) {
         loop.execute(() -> {
             PsyncConnection current = connection;
             if (current != null) {
-                current.lost(why);
+                current.onClosed(reason);
             }
         });
     }
@@ -137,21 +137,22 @@ public final class PsyncSource implements AutoCloseable {
         state = next;
     }
 
-    Nodes nodes() {
+    NodeSelector nodes() {
         return nodes;
     }
 
     /** Passes on the primary's INFO, on the event loop. It is empty if the primary does not answer soon. */
-    void askPrimary(Consumer<InfoText> receiver) {
+    void fetchPrimaryInfo(Consumer<InfoText> receiver) {
         InfoText none = new InfoText("");
         Node primary = nodes.primary();
         if (primary == null || !primary.reachable()) {
             receiver.accept(none);
             return;
         }
-        CompletableFuture<ServerLink> link = opener.open(loop, primary.address(), ServerAccess.PROBE, why -> {});
-        CompletableFuture<Reply> reply = link.thenCompose(open -> open.call(CommandWords.of("INFO")));
-        loop.schedule(() -> reply.cancel(false), PRIMARY_SECONDS, TimeUnit.SECONDS);
+        CompletableFuture<ServerLink> link =
+                opener.open(loop, primary.address(), ServerAccess.PROBE_CLIENT_NAME, reason -> {});
+        CompletableFuture<Reply> reply = link.thenCompose(open -> open.call(RespCommand.of("INFO")));
+        loop.schedule(() -> reply.cancel(false), PRIMARY_INFO_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         reply.whenCompleteAsync(
                 (info, failure) -> {
                     link.thenAccept(ServerLink::close);
@@ -166,11 +167,11 @@ public final class PsyncSource implements AutoCloseable {
     }
 
     /** No node accepted the connection; another attempt follows. */
-    void refused(String why) {
-        LOG.debug("No replication link, retrying: {}", why);
-        disconnect(why);
+    void onRefused(String reason) {
+        LOG.debug("No replication link, retrying: {}", reason);
+        disconnect(reason);
         connectLater();
-        listener.refused(why);
+        listener.onRefused(reason);
     }
 
     /** Ends a connection that has received nothing, without telling the listener. */
@@ -180,30 +181,30 @@ public final class PsyncSource implements AutoCloseable {
     }
 
     /** The connection ended after it was accepted; another attempt follows. */
-    void lost(String why) {
-        LOG.debug("Replication link lost, reconnecting: {}", why);
-        disconnect(why);
+    void onConnectionLost(String reason) {
+        LOG.debug("Replication link lost, reconnecting: {}", reason);
+        disconnect(reason);
         connectLater();
-        listener.disconnected(why);
+        listener.onDisconnected(reason);
     }
 
     /** Ends the connection for good. */
-    void stop(String why) {
+    void stop(String reason) {
         if (state instanceof SourceState.Stopped) {
             return;
         }
-        disconnect(why);
-        state = new SourceState.Stopped(why);
-        LOG.debug("Replication stopped: {}", why);
-        listener.stopped(why);
+        disconnect(reason);
+        state = new SourceState.Stopped(reason);
+        LOG.debug("Replication stopped: {}", reason);
+        listener.onStopped(reason);
     }
 
     /** Closes the connection, if there is one, and discards its incomplete snapshot. */
-    private void disconnect(String why) {
+    private void disconnect(String reason) {
         PsyncConnection current = connection;
         connection = null;
         if (current != null) {
-            current.end(why);
+            current.end(reason);
         }
     }
 
@@ -216,53 +217,53 @@ public final class PsyncSource implements AutoCloseable {
         try {
             node = nodes.get();
         } catch (RuntimeException e) {
-            refused(RetryLaterException.causes(e));
+            onRefused(RetryLaterException.describeCauses(e));
             return;
         }
         if (node == null) {
-            refused("no node of the shard is known to be reachable");
+            onRefused("no node of the shard is known to be reachable");
             return;
         }
         LOG.debug("Opening a replication link to {}", node);
         PsyncConnection next = new PsyncConnection(node, loop, spool, settings, listener, this);
         connection = next;
-        opener.open(loop, node, settings.name(), next).whenComplete((link, failure) -> {
+        opener.open(loop, node, settings.clientName(), next).whenComplete((link, failure) -> {
             if (failure != null) {
-                next.notOpened(failure);
+                next.onOpenFailed(failure);
             } else {
-                next.opened(link);
+                next.onOpened(link);
             }
         });
     }
 
     private void connectLater() {
         state = new SourceState.Connecting();
-        long delay = settings.lastDelay().toNanos();
+        long delayNanos = settings.maxBackoff().toNanos();
         if (failures < 20) {
-            delay = Math.min(delay, settings.firstDelay().toNanos() << failures);
+            delayNanos = Math.min(delayNanos, settings.initialBackoff().toNanos() << failures);
         }
         failures++;
-        loop.schedule(this::connect, delay, TimeUnit.NANOSECONDS);
+        loop.schedule(this::connect, delayNanos, TimeUnit.NANOSECONDS);
     }
 
     /** Ends the connection, and receives nothing for a while. */
-    void pause(String why, boolean full) {
-        disconnect(why);
+    void pause(String reason, boolean isSpoolFull) {
+        disconnect(reason);
         state = new SourceState.Waiting();
-        LOG.debug("Replication paused: {}", why);
-        if (full) {
-            loop.schedule(this::connectIfRoom, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
+        LOG.debug("Replication paused: {}", reason);
+        if (isSpoolFull) {
+            loop.schedule(this::connectIfRoom, settings.ackInterval().toNanos(), TimeUnit.NANOSECONDS);
         } else {
-            loop.schedule(this::connect, settings.lastDelay().toNanos(), TimeUnit.NANOSECONDS);
+            loop.schedule(this::connect, settings.maxBackoff().toNanos(), TimeUnit.NANOSECONDS);
         }
-        listener.waiting(why);
+        listener.onPaused(reason);
     }
 
     private void connectIfRoom() {
         if (spool.hasRoom() || state instanceof SourceState.Stopped) {
             connect();
         } else {
-            loop.schedule(this::connectIfRoom, settings.acknowledge().toNanos(), TimeUnit.NANOSECONDS);
+            loop.schedule(this::connectIfRoom, settings.ackInterval().toNanos(), TimeUnit.NANOSECONDS);
         }
     }
 }

@@ -8,7 +8,10 @@ import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.Keyspace;
 import org.jspecify.annotations.Nullable;
 
-/** Whether a node sends what its shard's primary would send. The node's own INFO decides, because the topology may be a moment old. */
+/**
+ * Whether a node is suitable to replicate from, because it sends what its shard's primary would send. The node's own INFO decides, because
+ * the topology may be slightly stale.
+ */
 enum ReplicaFitness {
     FIT,
     /** It has branched off from the primary. Either a failover is under way, or someone has detached the node. */
@@ -17,15 +20,15 @@ enum ReplicaFitness {
     FOREIGN;
 
     /** @param primary null if the shard has none, so that there is nothing to compare with */
-    static ReplicaFitness of(NodeAddress node, ReplicationInfo seen, @Nullable Node primary) {
+    static ReplicaFitness of(NodeAddress node, ReplicationInfo replication, @Nullable Node primary) {
         if (primary == null || primary.address().equals(node)) {
             return FIT;
         }
         Position position = primary.position();
-        if (position == null || position.history().equals(seen.position().history())) {
+        if (position == null || position.history().equals(replication.position().history())) {
             return FIT;
         }
-        return position.history().equals(seen.parentHistory()) ? BRANCHED : FOREIGN;
+        return position.history().equals(replication.parentHistory()) ? BRANCHED : FOREIGN;
     }
 
     static boolean canCompareKeys(InfoText info, InfoText primary) {
@@ -38,12 +41,13 @@ enum ReplicaFitness {
      *
      * @param primary empty if the primary has not answered
      */
-    static @Nullable String doubtAboutKeys(InfoText info, InfoText primary) {
+    static @Nullable String keyMismatchReason(InfoText info, InfoText primary) {
         if (canCompareKeys(info, primary)) {
-            long apart = Math.abs(primary.number("master_repl_offset", 0) - info.number("master_repl_offset", 0));
-            long keys = Keyspace.keysIn(Keyspace.of(info));
-            long expected = Keyspace.keysIn(Keyspace.of(primary));
-            if (Math.abs(expected - keys) > Keyspace.mostKeysNamedIn(apart)) {
+            long offsetGapBytes =
+                    Math.abs(primary.number("master_repl_offset", 0) - info.number("master_repl_offset", 0));
+            long keys = Keyspace.totalKeys(Keyspace.of(info));
+            long expected = Keyspace.totalKeys(Keyspace.of(primary));
+            if (Math.abs(expected - keys) > Keyspace.maxKeysChangedBy(offsetGapBytes)) {
                 return "it has " + keys + " keys, and its primary has " + expected;
             }
         }

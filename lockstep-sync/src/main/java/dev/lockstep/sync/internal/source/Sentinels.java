@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.source;
 
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
@@ -18,19 +18,19 @@ public final class Sentinels implements AutoCloseable {
 
     private final List<Sentinel> all = new ArrayList<>();
 
-    /** @param failed receives each sentinel that is left out, and why */
-    public void connect(ServerAccess source, BiConsumer<NodeAddress, RetryLaterException> failed)
+    /** @param onFailure receives each sentinel that is left out, and why */
+    public void connect(ServerAccess source, BiConsumer<NodeAddress, RetryLaterException> onFailure)
             throws InterruptedException {
         Deployment deployment = source.deployment();
-        ServerAccess access = source.loggingInAs(
+        ServerAccess access = source.withLoginOf(
                 deployment.sentinelAsServer(deployment.seeds().get(0)));
         List<NodeAddress> known = new ArrayList<>(deployment.seeds());
         for (int i = 0; i < known.size(); i++) {
             ServerConnection connection = null;
             try {
                 connection = access.probe(known.get(i));
-                Reply master = ask(connection, "MASTER", deployment);
-                for (Reply other : ask(connection, "SENTINELS", deployment).elements()) {
+                Reply master = call(connection, "MASTER", deployment);
+                for (Reply other : call(connection, "SENTINELS", deployment).elements()) {
                     String host = other.field("ip").string();
                     String port = other.field("port").string();
                     if (host != null && !host.isEmpty() && port != null && !port.equals("0")) {
@@ -44,7 +44,7 @@ public final class Sentinels implements AutoCloseable {
                 all.add(new Sentinel(connection, master));
                 connection = null;
             } catch (RetryLaterException e) {
-                failed.accept(known.get(i), e);
+                onFailure.accept(known.get(i), e);
             } finally {
                 if (connection != null) {
                     connection.close();
@@ -53,11 +53,12 @@ public final class Sentinels implements AutoCloseable {
         }
     }
 
-    private static Reply ask(ServerConnection sentinel, String what, Deployment deployment)
+    private static Reply call(ServerConnection sentinel, String subcommand, Deployment deployment)
             throws RetryLaterException, InterruptedException {
-        Reply reply = sentinel.askOrError("SENTINEL", what, String.valueOf(deployment.primaryName()));
+        Reply reply = sentinel.callOrError("SENTINEL", subcommand, String.valueOf(deployment.primaryName()));
         if (reply instanceof Reply.Failure failure) {
-            throw new RetryLaterException("it answered SENTINEL " + what + " with: " + failure.text(), failure.code());
+            throw new RetryLaterException(
+                    "it answered SENTINEL " + subcommand + " with: " + failure.text(), failure.code());
         }
         return reply;
     }

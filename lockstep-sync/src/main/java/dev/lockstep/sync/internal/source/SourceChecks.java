@@ -8,13 +8,16 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** Finds what a copy would do to a primary of the source, and what it needs from it. Pure functions. */
+/**
+ * Checks a source primary before a PSYNC copy: memory for the replication backlog, signs of data loss, and whether it can save a snapshot.
+ * Pure functions.
+ */
 public final class SourceChecks {
 
     public static final String DISKLESS = "repl-diskless-sync";
 
     /** The smallest backlog that a server keeps. */
-    private static final long LEAST_BACKLOG = 16 << 10;
+    private static final long MIN_BACKLOG_BYTES = 16 << 10;
 
     private SourceChecks() {}
 
@@ -24,7 +27,7 @@ public final class SourceChecks {
      *
      * @param ignored whether the user chose to start anyway
      */
-    public static Optional<Finding> memory(ServerFacts server, boolean ignored) {
+    public static Optional<Finding> checkMemory(ServerFacts server, boolean ignored) {
         long limit = server.number("maxmemory");
         long backlog = server.number("repl_backlog_size");
         long used = server.number("used_memory")
@@ -33,21 +36,23 @@ public final class SourceChecks {
         if (limit == 0 || used + backlog <= limit || server.number("connected_slaves") > 0) {
             return Optional.empty();
         }
-        boolean makesRoom = used + backlog - evictable(server, used) <= limit;
-        String seen = server.address() + " of the source uses " + mib(used) + " of " + mib(limit)
+        boolean makesRoom = used + backlog - evictableBytes(server, used) <= limit;
+        String message = server.address() + " of the source uses " + mib(used) + " of " + mib(limit)
                 + " (maxmemory), and a copy makes it"
                 + " keep a backlog of " + mib(backlog) + " (repl-backlog-size): it "
                 + (makesRoom ? "would evict keys" : refusesWrites(server));
-        long room = (limit - used) / 2;
-        String advice = (room < LEAST_BACKLOG ? "Raise" : "Lower repl-backlog-size to " + (room >> 10) + "kb, or raise")
+        long suggestedBacklogBytes = (limit - used) / 2;
+        String advice = (suggestedBacklogBytes < MIN_BACKLOG_BYTES
+                        ? "Raise"
+                        : "Lower repl-backlog-size to " + (suggestedBacklogBytes >> 10) + "kb, or raise")
                 + " maxmemory to more than " + (((used + backlog) >> 20) + 1) + "mb";
-        boolean keepsItAlready = server.number("repl_backlog_active") == 1;
-        boolean hardlyNoticed = server.mayEvict() && server.number("evicted_keys") > 0 && backlog <= limit / 100;
+        boolean hasBacklog = server.number("repl_backlog_active") == 1;
+        boolean isNegligible = server.mayEvict() && server.number("evicted_keys") > 0 && backlog <= limit / 100;
         return Optional.of(
-                ignored || makesRoom || keepsItAlready || hardlyNoticed
-                        ? new Finding(Weight.WARNING, seen, advice)
+                ignored || makesRoom || hasBacklog || isNegligible
+                        ? new Finding(Weight.WARNING, message, advice)
                         : new Finding(
-                                Weight.FAILS, seen, advice + ". To start all the same, add --ignore-source-memory"));
+                                Weight.FAILS, message, advice + ". To start all the same, add --ignore-source-memory"));
     }
 
     private static String refusesWrites(ServerFacts server) {
@@ -61,7 +66,7 @@ public final class SourceChecks {
      * How many bytes eviction can free. INFO only counts the keys that expire, and they may be far smaller than the others. So they are
      * taken to be of average size only if all keys expire, or the server already lives by evicting them.
      */
-    private static long evictable(ServerFacts server, long used) {
+    private static long evictableBytes(ServerFacts server, long used) {
         if (!server.mayEvict()) {
             return 0;
         }
@@ -70,29 +75,30 @@ public final class SourceChecks {
             return data;
         }
         List<Keyspace> databases = Keyspace.of(server.info());
-        long keys = Keyspace.keysIn(databases);
+        long keys = Keyspace.totalKeys(databases);
         long expiring = databases.stream().mapToLong(Keyspace::expires).sum();
         return keys == 0 || (expiring < keys && server.number("evicted_keys") == 0) ? 0 : data / keys * expiring;
     }
 
     /**
-     * Finds a primary whose history the target's copy does not know. Only a full copy can count which keys it lacks.
+     * Finds a primary whose replication ID the target's copy does not know. Only a full copy can count which keys it lacks.
      *
-     * @param known the histories in the target's records
-     * @param found whether an earlier run has counted the missing keys, and stopped
+     * @param recordedIds the replication IDs in the target's records
+     * @param hasRecordedLoss whether an earlier run has counted the missing keys, and stopped
      */
-    public static Optional<Finding> loss(List<ServerFacts> servers, List<String> known, boolean found) {
-        if (known.isEmpty() && !found) {
+    public static Optional<Finding> checkDataLoss(
+            List<ServerFacts> servers, List<String> recordedIds, boolean hasRecordedLoss) {
+        if (recordedIds.isEmpty() && !hasRecordedLoss) {
             return Optional.empty();
         }
 
         String advice = "To make the target equal to the source in any case, add --accept-loss";
         return servers.stream()
-                .filter(server -> known.stream()
-                        .noneMatch(history -> history.equals(server.text("master_replid"))
-                                || history.equals(server.text("master_replid2"))))
+                .filter(server -> recordedIds.stream()
+                        .noneMatch(replicationId -> replicationId.equals(server.text("master_replid"))
+                                || replicationId.equals(server.text("master_replid2"))))
                 .findFirst()
-                .map(server -> found
+                .map(server -> hasRecordedLoss
                         ? new Finding(Weight.FAILS, "An earlier sync found that the source has lost its data", advice)
                         : new Finding(
                                 Weight.WARNING,
@@ -102,7 +108,7 @@ public final class SourceChecks {
     }
 
     /** A server that is not diskless saves the snapshot before it sends it. If it has replicas, the copy reads from those. */
-    public static Optional<Finding> snapshot(ServerFacts server) {
+    public static Optional<Finding> checkSnapshot(ServerFacts server) {
         String diskless = server.config().getOrDefault(DISKLESS, "");
         if (!server.text("rdb_last_bgsave_status").equals("err") || diskless.equals("yes")) {
             return Optional.empty();

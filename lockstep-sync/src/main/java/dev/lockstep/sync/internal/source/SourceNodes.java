@@ -2,15 +2,15 @@ package dev.lockstep.sync.internal.source;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Distance;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.RoundTripTime;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -25,7 +25,10 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Sends questions to the primaries of a source. Connects on first use, even after {@link #close}. Confined to one thread. */
+/**
+ * Caches connections to the primaries of a source, and queries them. Connects on first use, even after {@link #close}. Confined to one
+ * thread.
+ */
 public final class SourceNodes implements AutoCloseable {
 
     private static final byte[] EXISTS = ascii("EXISTS");
@@ -36,7 +39,7 @@ public final class SourceNodes implements AutoCloseable {
     private final ServerAccess source;
     private final String connectionName;
     private final Duration timeout;
-    private final @Nullable BitSet share;
+    private final @Nullable BitSet slotFilter;
     private final Map<NodeAddress, ServerConnection> connected = new HashMap<>();
 
     /** @param timeout for a connection, and for each reply */
@@ -44,9 +47,9 @@ public final class SourceNodes implements AutoCloseable {
         this(source, connectionName, timeout, null);
     }
 
-    /** @param share the only slots that a {@link #view} shows; null for all */
-    public SourceNodes(ServerAccess source, String connectionName, Duration timeout, @Nullable BitSet share) {
-        this.share = share;
+    /** @param slotFilter the only slots that a {@link #readSlots} shows; null for all */
+    public SourceNodes(ServerAccess source, String connectionName, Duration timeout, @Nullable BitSet slotFilter) {
+        this.slotFilter = slotFilter;
         this.source = source;
         this.connectionName = connectionName;
         this.timeout = timeout;
@@ -58,12 +61,12 @@ public final class SourceNodes implements AutoCloseable {
      * @throws RetryLaterException if it does not answer, or no primary is known
      * @throws SlotsMovedException if there is no such shard any more
      */
-    public SlotsAtPosition view(String shard) throws RetryLaterException, InterruptedException {
-        ServerConnection node = ofCluster(shard);
-        node.send(CommandWords.of("MULTI"));
-        node.send(CommandWords.of("CLUSTER", "NODES"));
-        node.send(CommandWords.of("INFO", "replication"));
-        List<Reply> replies = node.ask("EXEC").elements();
+    public SlotsAtPosition readSlots(String shard) throws RetryLaterException, InterruptedException {
+        ServerConnection node = connectionToClusterShard(shard);
+        node.send(RespCommand.of("MULTI"));
+        node.send(RespCommand.of("CLUSTER", "NODES"));
+        node.send(RespCommand.of("INFO", "replication"));
+        List<Reply> replies = node.call("EXEC").elements();
         if (replies.size() != 2) {
             throw new OperatorNeededException("The primary of source shard " + shard
                     + " does not answer CLUSTER NODES and INFO in a transaction. Grant the user of the"
@@ -75,7 +78,7 @@ public final class SourceNodes implements AutoCloseable {
             if (!slots.isPrimary() || position == null) {
                 throw new RetryLaterException("source shard " + shard + " changes its primary");
             }
-            return new SlotsAtPosition(share == null ? slots : slots.within(share), position);
+            return new SlotsAtPosition(slotFilter == null ? slots : slots.restrictedTo(slotFilter), position);
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
                     "Source shard " + shard + " says what cannot be read: " + e.getMessage(), e);
@@ -83,8 +86,8 @@ public final class SourceNodes implements AutoCloseable {
     }
 
     /** Whether the primary of a shard of a Redis Cluster has a key. */
-    public boolean has(String shard, byte[] key) throws RetryLaterException, InterruptedException {
-        Reply reply = ofCluster(shard).askOrError(CommandWords.of(EXISTS, key));
+    public boolean hasKey(String shard, byte[] key) throws RetryLaterException, InterruptedException {
+        Reply reply = connectionToClusterShard(shard).callOrError(RespCommand.of(EXISTS, key));
         if (reply instanceof Reply.Failure failure) {
             if (failure.code().isRedirect()) {
                 return false; // the node lacks the key, or its whole slot
@@ -94,11 +97,11 @@ public final class SourceNodes implements AutoCloseable {
         return reply instanceof Reply.Count count && count.value() > 0;
     }
 
-    private ServerConnection ofCluster(String shard) throws RetryLaterException, InterruptedException {
+    private ServerConnection connectionToClusterShard(String shard) throws RetryLaterException, InterruptedException {
         if (source.shard(shard) == null) {
             throw new SlotsMovedException("source shard " + shard + " is not there any more");
         }
-        return of(shard);
+        return connectionTo(shard);
     }
 
     /**
@@ -106,27 +109,28 @@ public final class SourceNodes implements AutoCloseable {
      *
      * @throws RetryLaterException if it cannot be connected to, or no primary is known
      */
-    public ServerConnection of(String name) throws RetryLaterException, InterruptedException {
+    public ServerConnection connectionTo(String name) throws RetryLaterException, InterruptedException {
         Shard shard = source.shard(name);
         Node primary = shard == null ? null : shard.primary();
         if (primary == null || !primary.reachable()) {
             throw new RetryLaterException("source shard " + name + " has no primary that answers");
         }
-        return of(primary);
+        return connectionTo(primary);
     }
 
     /** The connection to a node. It replaces one that is lost. */
-    public ServerConnection of(Node node) throws RetryLaterException, InterruptedException {
-        return of(List.of(node)).get(0);
+    public ServerConnection connectionTo(Node node) throws RetryLaterException, InterruptedException {
+        return connectionTo(List.of(node)).get(0);
     }
 
-    /** As {@link #of(Node)}, for several nodes at once. */
-    public List<ServerConnection> of(List<Node> nodes) throws RetryLaterException, InterruptedException {
+    /** As {@link #connectionTo(Node)}, for several nodes at once. */
+    public List<ServerConnection> connectionTo(List<Node> nodes) throws RetryLaterException, InterruptedException {
         connected.values().removeIf(ServerConnection::isLost);
         List<Node> missing = nodes.stream()
                 .filter(node -> !connected.containsKey(node.address()))
                 .toList();
-        source.connect(missing, connectionName, timeout).forEach(made -> connected.put(made.node(), made));
+        source.connect(missing, connectionName, timeout)
+                .forEach(connection -> connected.put(connection.node(), connection));
         return nodes.stream()
                 .map(node -> Objects.requireNonNull(connected.get(node.address())))
                 .toList();
@@ -136,9 +140,11 @@ public final class SourceNodes implements AutoCloseable {
         return !connected.isEmpty();
     }
 
-    /** Of the farthest node that is connected. */
-    public Distance distance() {
-        return connected.values().stream().map(ServerConnection::distance).reduce(Distance.NONE, Distance::max);
+    /** The longest round-trip time to any connected node. */
+    public RoundTripTime roundTripTime() {
+        return connected.values().stream()
+                .map(ServerConnection::roundTripTime)
+                .reduce(RoundTripTime.ZERO, RoundTripTime::max);
     }
 
     /** Whether any node of a shard was last seen with a release before 7.0. It asks no server. */

@@ -5,37 +5,38 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /**
- * The behaviour of a {@link PsyncSource} towards the servers.
+ * The settings of a replication connection to a source.
  *
- * @param name what {@code CLIENT LIST} of the server shall show
- * @param hideFromSentinel whether the deployment is a Sentinel group: see {@link PsyncConnection}
- * @param acknowledge the time between two REPLCONF ACK
- * @param silence after how long without a byte a server counts as dead. A primary sends something every
+ * @param clientName the name in {@code CLIENT LIST}
+ * @param hideFromSentinel whether to announce an invalid port, so that sentinels do not list the connection as a replica
+ * @param ackInterval the time between two REPLCONF ACK
+ * @param idleTimeout after how long without a byte a server counts as dead. A primary sends something every
  *     {@code repl-ping-replica-period}, 10 s unless changed.
- * @param firstDelay how long it waits after a failure before it connects again; each further time twice as long
- * @param lastDelay how long it waits at most
- * @param wallClock milliseconds since 1970
- * @param psync the name under which the servers offer PSYNC
+ * @param initialBackoff the wait before the first reconnect; it doubles with each further failure
+ * @param maxBackoff the longest wait before a reconnect
+ * @param wallClockMillis milliseconds since 1970
+ * @param psyncName the name under which the servers offer PSYNC
  */
 public record SourceSettings(
-        String name,
+        String clientName,
         boolean hideFromSentinel,
-        Duration acknowledge,
-        Duration silence,
-        Duration firstDelay,
-        Duration lastDelay,
-        LongSupplier wallClock,
-        PsyncName psync) {
+        Duration ackInterval,
+        Duration idleTimeout,
+        Duration initialBackoff,
+        Duration maxBackoff,
+        LongSupplier wallClockMillis,
+        PsyncName psyncName) {
 
-    public static SourceSettings of(String name, boolean hideFromSentinel, LongSupplier wallClock, PsyncName psync) {
+    public static SourceSettings of(
+            String clientName, boolean hideFromSentinel, LongSupplier wallClockMillis, PsyncName psyncName) {
         return new SourceSettings(
-                name,
+                clientName,
                 hideFromSentinel,
                 Duration.ofSeconds(1),
                 Duration.ofSeconds(60),
                 Duration.ofMillis(100),
                 Duration.ofSeconds(5),
-                wallClock,
-                psync);
+                wallClockMillis,
+                psyncName);
     }
 }

@@ -25,12 +25,12 @@ public sealed interface SourceState {
     /** A snapshot is being prepared or received. */
     record Copying() implements SourceState {}
 
-    /** The stream arrives. */
+    /** The replication stream arrives, and is appended to this generation (a snapshot with the stream after it) on disk. */
     record Streaming(Generation generation) implements SourceState {}
 
-    /** Receives nothing, on purpose. */
+    /** Disconnected on purpose, because the spool (the on-disk buffer) cannot take more. */
     record Waiting() implements SourceState {}
 
     /** Has stopped for good. */
-    record Stopped(String why) implements SourceState {}
+    record Stopped(String reason) implements SourceState {}
 }

@@ -1,10 +1,10 @@
 /**
- * The deployment that is copied: what it offers, a replication connection, and single questions.
+ * The source of a copy: its capabilities, the replication connection, and individual queries.
  *
- * <p>When the source fails over, {@link dev.lockstep.sync.internal.source.PsyncSource} connects to another node. That node is asked
- * to continue the stream. If its history does not allow that, it sends a snapshot, and a full copy follows.
+ * <p>When the source fails over, {@link dev.lockstep.sync.internal.source.PsyncSource} connects to another node, and requests a partial
+ * resynchronization. If the node cannot continue the stream, it sends a snapshot, and a full copy follows.
  *
- * <p>Knows nothing of the target.
+ * <p>Does not depend on the target.
  */
 @NullMarked
 package dev.lockstep.sync.internal.source;

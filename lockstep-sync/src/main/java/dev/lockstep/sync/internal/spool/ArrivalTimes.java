@@ -15,63 +15,66 @@ public final class ArrivalTimes {
     /** The first bytes after so long a silence may have been delayed in transit. */
     private static final long SILENCE_MILLIS = 1_000;
 
-    private static final int MOST = 100_000;
+    private static final int MAX_ENTRIES = 100_000;
     private static final long NOT_KNOWN = -1;
 
     /** The arrival time of each part of the stream, by the offset of its end. */
-    private final TreeMap<Long, Long> times = new TreeMap<>();
+    private final TreeMap<Long, Long> arrivalMillisByOffset = new TreeMap<>();
 
     /** No arrival times are known before this offset. */
-    private long from = Long.MAX_VALUE;
+    private long knownFromOffset = Long.MAX_VALUE;
 
     /** The server had written the stream up to this offset before the connection began, so those bytes arrive late. */
-    private long delayedUntil;
+    private long delayedUntilOffset;
 
-    private long lastArrivalAt;
-    private long silenceEndedAt;
+    private long lastArrivalMillis;
+    private long silenceEndMillis;
 
     /**
      * Records a new connection to a server.
      *
-     * @param end up to which the stream had arrived by then
-     * @param written how much of it the server had written by then
+     * @param receivedOffset up to which the stream had arrived by then
+     * @param serverOffset how much of it the server had written by then
      */
-    public synchronized void connected(long end, long written, long now) {
-        from = times.isEmpty() ? end : from;
-        delayedUntil = written;
-        lastArrivalAt = now;
+    public synchronized void onConnected(long receivedOffset, long serverOffset, long nowMillis) {
+        knownFromOffset = arrivalMillisByOffset.isEmpty() ? receivedOffset : knownFromOffset;
+        delayedUntilOffset = serverOffset;
+        lastArrivalMillis = nowMillis;
     }
 
     /** The stream has arrived up to this offset. */
-    public synchronized void arrived(long end, long now) {
-        if (now - lastArrivalAt >= SILENCE_MILLIS) {
-            silenceEndedAt = now;
+    public synchronized void onReceived(long receivedOffset, long nowMillis) {
+        if (nowMillis - lastArrivalMillis >= SILENCE_MILLIS) {
+            silenceEndMillis = nowMillis;
         }
-        lastArrivalAt = now;
-        boolean isKnown = end > delayedUntil && now - silenceEndedAt >= STEP_MILLIS;
-        Map.Entry<Long, Long> last = times.lastEntry();
-        long at = isKnown ? now : NOT_KNOWN;
-        if (last != null && isKnown == (last.getValue() != NOT_KNOWN) && at - last.getValue() < STEP_MILLIS) {
-            at = last.getValue();
-            times.remove(last.getKey());
+        lastArrivalMillis = nowMillis;
+        boolean isKnown = receivedOffset > delayedUntilOffset && nowMillis - silenceEndMillis >= STEP_MILLIS;
+        Map.Entry<Long, Long> last = arrivalMillisByOffset.lastEntry();
+        long arrivalMillis = isKnown ? nowMillis : NOT_KNOWN;
+        if (last != null
+                && isKnown == (last.getValue() != NOT_KNOWN)
+                && arrivalMillis - last.getValue() < STEP_MILLIS) {
+            arrivalMillis = last.getValue();
+            arrivalMillisByOffset.remove(last.getKey());
         }
-        times.put(end, at);
-        if (times.size() > MOST) {
-            from = times.pollFirstEntry().getKey();
+        arrivalMillisByOffset.put(receivedOffset, arrivalMillis);
+        if (arrivalMillisByOffset.size() > MAX_ENTRIES) {
+            knownFromOffset = arrivalMillisByOffset.pollFirstEntry().getKey();
         }
     }
 
     /**
      * Some of the stream that arrived together.
      *
-     * @param at milliseconds since 1970; empty if the arrival says nothing about when the part was sent
+     * @param arrivalMillis milliseconds since 1970; empty if the arrival says nothing about when the part was sent
      */
-    public record Part(long to, OptionalLong at) {}
+    public record Part(long endOffset, OptionalLong arrivalMillis) {}
 
-    /** The part that contains the unit which ends at this offset. */
-    public synchronized Part of(long offset) {
-        Map.Entry<Long, Long> part = times.ceilingEntry(offset);
-        boolean isKnown = part != null && part.getValue() != NOT_KNOWN && offset > Math.max(from, delayedUntil);
+    /** The part that contains the command or transaction which ends at this offset. */
+    public synchronized Part partAt(long offset) {
+        Map.Entry<Long, Long> part = arrivalMillisByOffset.ceilingEntry(offset);
+        boolean isKnown =
+                part != null && part.getValue() != NOT_KNOWN && offset > Math.max(knownFromOffset, delayedUntilOffset);
         return isKnown
                 ? new Part(part.getKey(), OptionalLong.of(part.getValue()))
                 : new Part(offset, OptionalLong.empty());
@@ -79,8 +82,8 @@ public final class ArrivalTimes {
 
     /** Drops the times before this offset. */
     synchronized void release(long offset) {
-        while (times.size() > 1 && times.firstKey() < offset) {
-            from = times.pollFirstEntry().getKey();
+        while (arrivalMillisByOffset.size() > 1 && arrivalMillisByOffset.firstKey() < offset) {
+            knownFromOffset = arrivalMillisByOffset.pollFirstEntry().getKey();
         }
     }
 }

@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One snapshot of a source shard, or a known position, with all of the stream that follows it. Thread-safe; only the source that
- * fills it appends.
+ * One snapshot of a source shard (or a known start position) with the replication stream that follows it, buffered in a folder of the
+ * {@link Spool}. Each full resynchronization starts a new generation. Thread-safe; only the connection that fills it appends.
  */
 public final class Generation {
 
@@ -28,7 +28,7 @@ public final class Generation {
 
     private volatile SpoolRecord record;
     private final ArrivalTimes arrivals = new ArrivalTimes();
-    private volatile long applied = -1;
+    private volatile long appliedOffset = -1;
     private boolean discarded;
 
     private Generation(
@@ -41,12 +41,12 @@ public final class Generation {
     }
 
     /** Creates a generation at a position, with or without a snapshot. */
-    static Generation begin(Path folder, StreamStart origin, boolean withSnapshot, Spool.Shared shared)
+    static Generation create(Path folder, StreamStart origin, boolean withSnapshot, Spool.Shared shared)
             throws IOException {
         Files.createDirectories(folder);
-        StreamLog stream = StreamLog.begin(folder, origin.offset(), shared.segmentBytes(), shared.space());
-        SnapshotFile snapshot = withSnapshot ? SnapshotFile.begin(folder.resolve(SNAPSHOT), shared.space()) : null;
-        SpoolRecord record = SpoolRecord.begun(origin, withSnapshot ? SpoolRecord.ARRIVING : SpoolRecord.NONE);
+        StreamLog stream = StreamLog.create(folder, origin.offset(), shared.segmentBytes(), shared.space());
+        SnapshotFile snapshot = withSnapshot ? SnapshotFile.create(folder.resolve(SNAPSHOT), shared.space()) : null;
+        SpoolRecord record = SpoolRecord.initial(origin, withSnapshot ? SpoolRecord.ARRIVING : SpoolRecord.NONE);
         record.write(folder);
         return new Generation(folder, record, snapshot, stream, shared);
     }
@@ -54,13 +54,13 @@ public final class Generation {
     /** Opens the undamaged part of the generation in this folder. */
     static Generation reopen(Path folder, Spool.Shared shared) throws IOException {
         SpoolRecord record = SpoolRecord.read(folder);
-        if (record.snapshot() == SpoolRecord.ARRIVING) {
+        if (record.snapshotBytes() == SpoolRecord.ARRIVING) {
             throw new IOException("its snapshot had not arrived as a whole");
         }
         StreamLog stream = StreamLog.reopen(folder, shared.segmentBytes(), shared.space());
-        SnapshotFile snapshot = record.snapshot() == SpoolRecord.NONE
+        SnapshotFile snapshot = record.snapshotBytes() == SpoolRecord.NONE
                 ? null
-                : SnapshotFile.reopen(folder.resolve(SNAPSHOT), shared.space(), record.snapshot());
+                : SnapshotFile.reopen(folder.resolve(SNAPSHOT), shared.space(), record.snapshotBytes());
         return new Generation(folder, record, snapshot, stream, shared);
     }
 
@@ -74,14 +74,14 @@ public final class Generation {
         return record.id();
     }
 
-    /** The history that its end belongs to. */
-    public String history() {
-        return record.history();
+    /** The replication ID at the end of the stream. */
+    public String replicationId() {
+        return record.replicationId();
     }
 
-    /** The history that an offset of its stream belongs to. */
-    public String historyAt(long offset) {
-        return record.historyAt(offset);
+    /** The replication ID that an offset of its stream belongs to. */
+    public String replicationIdAt(long offset) {
+        return record.replicationIdAt(offset);
     }
 
     /** The stream, readable while it grows. */
@@ -95,18 +95,18 @@ public final class Generation {
     }
 
     /** The offset from which on the stream is kept. */
-    long start() {
+    long startOffset() {
         return stream.start();
     }
 
     /** The offset up to which the stream has been received. */
-    public long end() {
+    public long endOffset() {
         return stream.end();
     }
 
     /** The snapshot, readable while it arrives; null if the stream began without one or it was released. */
     public @Nullable SnapshotFile snapshot() {
-        return record.snapshot() == SpoolRecord.NONE ? null : snapshot;
+        return record.snapshotBytes() == SpoolRecord.NONE ? null : snapshot;
     }
 
     /** An empty list, which the caller closes. No other open list may have its name. */
@@ -117,37 +117,37 @@ public final class Generation {
     /** Whether the source can be asked to continue it, because nothing is missing before its end. */
     public boolean canContinue() {
         SnapshotFile arriving = snapshot;
-        return record.snapshot() == SpoolRecord.NONE || arriving == null || arriving.isComplete();
+        return record.snapshotBytes() == SpoolRecord.NONE || arriving == null || arriving.isComplete();
     }
 
     /** Whether its stream passes through a position, and still has what follows it. */
-    public boolean contains(String history, long offset) {
-        return offset >= stream.start() && record.contains(history, offset, stream.end());
+    public boolean contains(String replicationId, long offset) {
+        return offset >= stream.start() && record.contains(replicationId, offset, stream.end());
     }
 
     /** Whether its stream has passed through a position, kept or not. */
-    public boolean passes(String history, long offset) {
-        return record.contains(history, offset, stream.end());
+    public boolean hasPassed(String replicationId, long offset) {
+        return record.contains(replicationId, offset, stream.end());
     }
 
     /** Records that some slots of the target hold the stream up to this offset, which may be past this generation's end. */
-    public void appliedUpTo(long offset) {
-        applied = offset;
+    public void setAppliedOffset(long offset) {
+        appliedOffset = offset;
     }
 
     /**
-     * Whether a server's history has everything that the target holds, so that it can continue this generation. The stream up to
-     * the end was received without a gap. A server that replaced another one may have lost what follows.
+     * Whether a server has every write that the target has, so that it can continue this generation. The stream up to the end was received
+     * without a gap. A server that replaced another one may have lost what follows.
      */
     public boolean isContinuedBy(ReplicationInfo server) {
-        return applied <= end()
-                || server.position().history().equals(history())
-                || (history().equals(server.parentHistory()) && applied <= server.parentCut());
+        return appliedOffset <= endOffset()
+                || server.position().history().equals(replicationId())
+                || (replicationId().equals(server.parentHistory()) && appliedOffset <= server.parentCut());
     }
 
     /** The damage that was found and cut off when it was opened. */
-    List<String> findings() {
-        return stream.findings();
+    List<String> recoveryWarnings() {
+        return stream.recoveryWarnings();
     }
 
     /** Takes bytes of the stream; see {@link StreamLog#append}. */
@@ -156,30 +156,30 @@ public final class Generation {
     }
 
     /**
-     * Records that the stream continues in another history from its end on. Call it before appending bytes of that history.
-     * Otherwise a server of the old history could be asked to continue bytes that it never had.
+     * Records that the stream continues under another replication ID from its end on. Call it before appending bytes of that ID. Otherwise
+     * a server with the old ID could be asked to continue bytes that it never had.
      */
-    public synchronized void continuedAs(String history) throws IOException {
-        if (!history.equals(record.history())) {
-            replace(record.continuedAs(history, stream.end()));
+    public synchronized void switchReplicationId(String replicationId) throws IOException {
+        if (!replicationId.equals(record.replicationId())) {
+            replace(record.withReplicationId(replicationId, stream.end()));
         }
     }
 
     /** Marks the snapshot as complete. A background task then syncs it to disk, after which it survives the process. */
-    public void snapshotComplete() {
+    public void markSnapshotComplete() {
         SnapshotFile arrived = snapshot;
         if (arrived == null) {
             throw new IllegalStateException("This stream began without a snapshot");
         }
         arrived.complete();
         shared.housekeeping().execute(() -> {
-            if (record.snapshot() != SpoolRecord.ARRIVING) {
+            if (record.snapshotBytes() != SpoolRecord.ARRIVING) {
                 return; // the target has it already
             }
             try {
                 arrived.force();
                 synchronized (this) {
-                    if (!discarded && record.snapshot() == SpoolRecord.ARRIVING) {
+                    if (!discarded && record.snapshotBytes() == SpoolRecord.ARRIVING) {
                         replace(record.withSnapshot(arrived.length()));
                     }
                 }
@@ -193,7 +193,7 @@ public final class Generation {
 
     /** Deletes the snapshot, once the target holds all of it. */
     public synchronized void releaseSnapshot() throws IOException {
-        if (snapshot != null && record.snapshot() != SpoolRecord.NONE) {
+        if (snapshot != null && record.snapshotBytes() != SpoolRecord.NONE) {
             replace(record.withSnapshot(SpoolRecord.NONE));
             snapshot.delete();
         }
@@ -218,7 +218,7 @@ public final class Generation {
     }
 
     /** Removes the generation's folder in the background. Readers and the appending source then get an exception. */
-    public void discard(String why) {
+    public void discard(String reason) {
         synchronized (this) {
             if (discarded) {
                 return;
@@ -226,7 +226,7 @@ public final class Generation {
             discarded = true;
         }
         if (snapshot != null) {
-            snapshot.abandon(why);
+            snapshot.abandon(reason);
         }
         shared.housekeeping().execute(() -> {
             try {
@@ -253,6 +253,6 @@ public final class Generation {
     @Override
     public String toString() {
         return folder.getFileName() + " "
-                + history().substring(0, Math.min(8, history().length())) + "@" + end();
+                + replicationId().substring(0, Math.min(8, replicationId().length())) + "@" + endOffset();
     }
 }

@@ -15,21 +15,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Names of keys in a temporary file of a spool, which spare a scan of the target. Thread-safe.
+ * A list of key names in a temporary file, which saves a scan of the target. Thread-safe.
  *
- * <p>It only borrows the spool's space. So it is given up as soon as the source's data needs that space, or the disk fails, and its
- * user must then scan after all.
+ * <p>It borrows free space of the spool, the on-disk buffer for replication data. It is discarded as soon as that data needs the space, or
+ * the disk fails, and its user must then scan after all.
  */
 public final class KeyList implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyList.class);
     private static final int BUFFER_BYTES = 32 << 10;
-    private static final int HEAD_BYTES = 2 * Integer.BYTES;
+    private static final int HEADER_BYTES = 2 * Integer.BYTES;
 
     private final Path path;
     private final SpoolSpace space;
     private final ByteBuffer unwritten = ByteBuffer.allocate(BUFFER_BYTES);
     private @Nullable FileChannel file;
-    private long written;
+    private long writtenBytes;
     private volatile boolean isComplete = true;
 
     KeyList(Path path, SpoolSpace space) {
@@ -39,9 +39,9 @@ public final class KeyList implements AutoCloseable {
 
     public synchronized void add(DatabaseKey key) {
         int length = key.name().remaining();
-        if (HEAD_BYTES + length > BUFFER_BYTES) {
+        if (HEADER_BYTES + length > BUFFER_BYTES) {
             close();
-        } else if (HEAD_BYTES + length > unwritten.remaining()) {
+        } else if (HEADER_BYTES + length > unwritten.remaining()) {
             write();
         }
         if (isComplete) {
@@ -64,11 +64,11 @@ public final class KeyList implements AutoCloseable {
                         StandardOpenOption.DELETE_ON_CLOSE);
             }
             for (unwritten.flip(); unwritten.hasRemaining(); ) {
-                written += file.write(unwritten, written);
+                writtenBytes += file.write(unwritten, writtenBytes);
             }
             unwritten.clear();
         } catch (IOException e) {
-            giveUp(e);
+            discard(e);
         }
     }
 
@@ -79,13 +79,13 @@ public final class KeyList implements AutoCloseable {
 
     /** Whether no key was added. False once it is given up. */
     public synchronized boolean isEmpty() {
-        return isComplete && written == 0 && unwritten.position() == 0;
+        return isComplete && writtenBytes == 0 && unwritten.position() == 0;
     }
 
     /** The keys that it has now. They end early if it is given up, so ask {@link #isComplete} afterwards. */
     public synchronized Iterator<DatabaseKey> keys() {
         return new Keys(
-                written, ByteBuffer.wrap(Arrays.copyOf(unwritten.array(), isComplete ? unwritten.position() : 0)));
+                writtenBytes, ByteBuffer.wrap(Arrays.copyOf(unwritten.array(), isComplete ? unwritten.position() : 0)));
     }
 
     /** Fills the buffer, which is then ready to be read. */
@@ -97,7 +97,7 @@ public final class KeyList implements AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            giveUp(e);
+            discard(e);
         }
         into.flip();
     }
@@ -125,8 +125,8 @@ public final class KeyList implements AutoCloseable {
         }
 
         private boolean hasWholeKey() {
-            return page.remaining() >= HEAD_BYTES
-                    && page.remaining() - HEAD_BYTES >= page.getInt(page.position() + Integer.BYTES);
+            return page.remaining() >= HEADER_BYTES
+                    && page.remaining() - HEADER_BYTES >= page.getInt(page.position() + Integer.BYTES);
         }
 
         @Override
@@ -141,8 +141,8 @@ public final class KeyList implements AutoCloseable {
         }
     }
 
-    private void giveUp(IOException why) {
-        LOG.debug("{} is given up: {}", path, why.toString());
+    private void discard(IOException cause) {
+        LOG.debug("{} is given up: {}", path, cause.toString());
         close();
     }
 
@@ -158,6 +158,6 @@ public final class KeyList implements AutoCloseable {
             LOG.warn("{} could not be removed: {}", path, e.toString());
         }
         file = null;
-        space.giveBack(this);
+        space.returnLoan(this);
     }
 }

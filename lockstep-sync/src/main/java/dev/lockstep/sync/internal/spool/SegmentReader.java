@@ -7,20 +7,23 @@ import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one file of a stream block by block, and checks each block. Confined to one thread. */
+/**
+ * Reads one segment file of a buffered replication stream block by block, and verifies each block's checksum. An offset is a replication
+ * offset, and a position is a location in the file. Confined to one thread.
+ */
 final class SegmentReader {
     /* Reading ahead saves most system calls when blocks are small. It stops at the segment's known size, since bytes after that may
      * be half written. */
 
-    private static final int WINDOW = 2 * (StreamSegment.MAX_BLOCK + StreamSegment.BLOCK_HEAD);
+    private static final int WINDOW_BYTES = 2 * (StreamSegment.MAX_BLOCK_BYTES + StreamSegment.BLOCK_HEADER_BYTES);
 
     final StreamSegment segment;
     private final FileChannel channel;
-    private final ByteBuffer window = ByteBuffer.allocateDirect(WINDOW).limit(0);
-    private final ByteBuffer scratch = ByteBuffer.allocate(StreamSegment.BLOCK_HEAD);
+    private final ByteBuffer window = ByteBuffer.allocateDirect(WINDOW_BYTES).limit(0);
+    private final ByteBuffer scratch = ByteBuffer.allocate(StreamSegment.BLOCK_HEADER_BYTES);
     private final CRC32C crc = new CRC32C();
-    /** The place in the file of the window's first byte. */
-    private long windowAt;
+    /** The file position of the window's first byte. */
+    private long windowPosition;
 
     private long position;
     private long blockOffset = -1;
@@ -52,8 +55,8 @@ final class SegmentReader {
     }
 
     /** Moves to the block at this position in the file. */
-    void seek(long place) {
-        position = place;
+    void seek(long newPosition) {
+        position = newPosition;
         blockOffset = -1;
         blockLength = 0;
     }
@@ -65,26 +68,26 @@ final class SegmentReader {
      */
     @Nullable
     String advance(long offset) throws IOException {
-        if (!fill(StreamSegment.BLOCK_HEAD)) {
+        if (!fill(StreamSegment.BLOCK_HEADER_BYTES)) {
             return "a block is cut off";
         }
-        int index = (int) (position - windowAt);
+        int index = (int) (position - windowPosition);
         int length = window.getInt(index);
         int expected = window.getInt(index + 4);
-        if (length < 1 || length > StreamSegment.MAX_BLOCK) {
+        if (length < 1 || length > StreamSegment.MAX_BLOCK_BYTES) {
             return "a block claims to have " + length + " bytes";
         }
-        if (!fill(StreamSegment.BLOCK_HEAD + length)) {
+        if (!fill(StreamSegment.BLOCK_HEADER_BYTES + length)) {
             return "a block is cut off";
         }
-        index = (int) (position - windowAt) + StreamSegment.BLOCK_HEAD;
+        index = (int) (position - windowPosition) + StreamSegment.BLOCK_HEADER_BYTES;
         if (StreamSegment.checksum(crc, scratch, offset, length, window.slice(index, length)) != expected) {
             return "the checksum of a block does not match";
         }
         blockOffset = offset;
         blockLength = length;
         blockIndex = index;
-        position += StreamSegment.BLOCK_HEAD + (long) length;
+        position += StreamSegment.BLOCK_HEADER_BYTES + (long) length;
         return null;
     }
 
@@ -99,16 +102,16 @@ final class SegmentReader {
 
     /** Whether so many bytes from the position on are in the window, if need be by reading them. */
     private boolean fill(int bytes) throws IOException {
-        if (position >= windowAt && position + bytes <= windowAt + window.limit()) {
+        if (position >= windowPosition && position + bytes <= windowPosition + window.limit()) {
             return true;
         }
         long available = segment.size() - position;
         if (available < bytes) {
             return false;
         }
-        window.clear().limit((int) Math.min(available, WINDOW));
-        windowAt = position;
-        while (window.hasRemaining() && channel.read(window, windowAt + window.position()) > 0) {
+        window.clear().limit((int) Math.min(available, WINDOW_BYTES));
+        windowPosition = position;
+        while (window.hasRemaining() && channel.read(window, windowPosition + window.position()) > 0) {
             // until it is full or the file ends
         }
         window.flip();

@@ -16,29 +16,29 @@ public final class SnapshotFile implements SnapshotBytes {
     /* Readers have their own channel, because an interrupt closes the channel that the thread reads from. */
 
     /** A waiting reader wakes only for so many bytes, since a source sends many small pieces. */
-    private static final int WOKEN_BYTES = 64 << 10;
+    private static final int WAKE_THRESHOLD_BYTES = 64 << 10;
 
     private final Path file;
     private final SpoolSpace space;
-    private final FileChannel writing;
-    private final Object reading = new Object();
+    private final FileChannel writeChannel;
+    private final Object readLock = new Object();
     private @Nullable FileChannel reader;
 
     // Guarded by this; the volatile ones may be read by anybody.
-    private volatile long received;
+    private volatile long receivedBytes;
     private volatile boolean complete;
     private volatile long length = -1;
-    private long wakeAt = Long.MAX_VALUE;
-    private @Nullable String abandoned;
-    private boolean counted = true;
+    private long wakeAtBytes = Long.MAX_VALUE;
+    private @Nullable String abandonReason;
+    private boolean holdsSpace = true;
 
-    private SnapshotFile(Path file, SpoolSpace space, FileChannel writing) {
+    private SnapshotFile(Path file, SpoolSpace space, FileChannel writeChannel) {
         this.file = file;
         this.space = space;
-        this.writing = writing;
+        this.writeChannel = writeChannel;
     }
 
-    static SnapshotFile begin(Path file, SpoolSpace space) throws IOException {
+    static SnapshotFile create(Path file, SpoolSpace space) throws IOException {
         return new SnapshotFile(
                 file,
                 space,
@@ -56,7 +56,7 @@ public final class SnapshotFile implements SnapshotBytes {
             throw new IOException(file + " has " + size + " bytes instead of " + length);
         }
         SnapshotFile snapshot = new SnapshotFile(file, space, FileChannel.open(file, StandardOpenOption.WRITE));
-        snapshot.received = size;
+        snapshot.receivedBytes = size;
         snapshot.length = size;
         snapshot.complete = true;
         space.addExisting(size);
@@ -64,8 +64,8 @@ public final class SnapshotFile implements SnapshotBytes {
     }
 
     /** How many bytes have arrived. */
-    long received() {
-        return received;
+    long receivedBytes() {
+        return receivedBytes;
     }
 
     /** How many bytes it will have; -1 while that is unknown. */
@@ -78,9 +78,9 @@ public final class SnapshotFile implements SnapshotBytes {
     }
 
     /** Sets the length that the source announced. */
-    public void expect(long bytes) throws SpoolFullException {
-        if (bytes > space.limit() - space.used()) {
-            throw new SpoolFullException(bytes, space.used(), space.limit());
+    public void setExpectedLength(long bytes) throws SpoolFullException {
+        if (bytes > space.limitBytes() - space.usedBytes()) {
+            throw new SpoolFullException(bytes, space.usedBytes(), space.limitBytes());
         }
         length = bytes;
     }
@@ -88,11 +88,11 @@ public final class SnapshotFile implements SnapshotBytes {
     /** Takes all of these bytes, or throws and keeps none. */
     public void append(ByteBuf bytes) throws IOException {
         int count = bytes.readableBytes();
-        space.take(count);
+        space.reserve(count);
         try {
             int index = bytes.readerIndex();
             for (int written = 0; written < count; ) {
-                written += bytes.getBytes(index + written, writing, received + written, count - written);
+                written += bytes.getBytes(index + written, writeChannel, receivedBytes + written, count - written);
             }
         } catch (IOException e) {
             space.release(count);
@@ -100,29 +100,29 @@ public final class SnapshotFile implements SnapshotBytes {
         }
         bytes.skipBytes(count);
         synchronized (this) {
-            received += count;
-            if (received >= wakeAt) {
-                wakeAt = Long.MAX_VALUE;
+            receivedBytes += count;
+            if (receivedBytes >= wakeAtBytes) {
+                wakeAtBytes = Long.MAX_VALUE;
                 notifyAll();
             }
         }
     }
 
     synchronized void complete() {
-        length = received;
+        length = receivedBytes;
         complete = true;
         notifyAll();
     }
 
     /** Syncs the file to disk. */
     void force() throws IOException {
-        writing.force(true);
+        writeChannel.force(true);
     }
 
     /** Makes current and future reads fail with this reason. */
-    synchronized void abandon(String why) {
-        if (abandoned == null) {
-            abandoned = why;
+    synchronized void abandon(String reason) {
+        if (abandonReason == null) {
+            abandonReason = reason;
         }
         notifyAll();
     }
@@ -133,29 +133,31 @@ public final class SnapshotFile implements SnapshotBytes {
             throw new IllegalArgumentException("There is no room to read into");
         }
         synchronized (this) {
-            long enough = position >= received ? position + Math.min(WOKEN_BYTES, into.remaining()) : received;
-            while (received < enough && !complete && abandoned == null) {
-                wakeAt = Math.min(wakeAt, enough);
+            long neededBytes = position >= receivedBytes
+                    ? position + Math.min(WAKE_THRESHOLD_BYTES, into.remaining())
+                    : receivedBytes;
+            while (receivedBytes < neededBytes && !complete && abandonReason == null) {
+                wakeAtBytes = Math.min(wakeAtBytes, neededBytes);
                 wait();
             }
-            if (abandoned != null) {
-                throw new IOException("The snapshot was given up: " + abandoned);
+            if (abandonReason != null) {
+                throw new IOException("The snapshot was given up: " + abandonReason);
             }
-            if (position >= received) {
+            if (position >= receivedBytes) {
                 return -1;
             }
         }
-        synchronized (reading) {
+        synchronized (readLock) {
             try {
                 if (reader == null || !reader.isOpen()) {
                     reader = FileChannel.open(file, StandardOpenOption.READ);
                 }
                 int limit = into.limit();
-                into.limit((int) Math.min(limit, into.position() + (received - position)));
+                into.limit((int) Math.min(limit, into.position() + (receivedBytes - position)));
                 int count = reader.read(into, position);
                 into.limit(limit);
                 if (count <= 0) {
-                    throw new IOException(file + " ends at " + position + " instead of " + received);
+                    throw new IOException(file + " ends at " + position + " instead of " + receivedBytes);
                 }
                 return count;
             } catch (ClosedChannelException e) {
@@ -169,8 +171,8 @@ public final class SnapshotFile implements SnapshotBytes {
 
     void close() throws IOException {
         abandon("its spool was closed");
-        writing.close();
-        synchronized (reading) {
+        writeChannel.close();
+        synchronized (readLock) {
             if (reader != null) {
                 reader.close();
             }
@@ -181,9 +183,9 @@ public final class SnapshotFile implements SnapshotBytes {
         close();
         Files.deleteIfExists(file);
         synchronized (this) {
-            if (counted) {
-                space.release(received);
-                counted = false;
+            if (holdsSpace) {
+                space.release(receivedBytes);
+                holdsSpace = false;
             }
         }
     }

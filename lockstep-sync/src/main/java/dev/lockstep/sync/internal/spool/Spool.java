@@ -18,7 +18,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The folder that keeps the data of one source shard until the target holds it. One process at a time may use it. Thread-safe. */
+/**
+ * An on-disk buffer that keeps one source shard's snapshot and replication stream until the target has applied them. One process at a time
+ * may use its folder. Thread-safe.
+ */
 public final class Spool implements AutoCloseable {
     /* A full copy begins a generation: a folder with the snapshot and the stream that follows it. The previous generation stays
      * readable until it is discarded, so that its reader can finish. A new generation discards its predecessor only if that one's
@@ -32,17 +35,17 @@ public final class Spool implements AutoCloseable {
      * is asked to continue. If its backlog no longer reaches back that far, it sends a full copy. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Spool.class);
-    private static final String FOLDER = "generation-";
+    private static final String FOLDER_PREFIX = "generation-";
     private static final String LOCK = "lock";
 
     private final Path folder;
     private final Shared shared;
     private final ExecutorService housekeeping;
     private final FolderLock lock;
-    private final List<String> findings = new ArrayList<>();
+    private final List<String> recoveryWarnings = new ArrayList<>();
 
     // Guarded by this.
-    private int number;
+    private int lastGenerationNumber;
 
     private final List<Generation> opened = new ArrayList<>();
     private volatile @Nullable Generation current;
@@ -58,7 +61,7 @@ public final class Spool implements AutoCloseable {
             thread.setDaemon(true);
             return thread;
         });
-        this.shared = new Shared(new SpoolSpace(limits.bytes()), limits.segmentBytes(), this::later);
+        this.shared = new Shared(new SpoolSpace(limits.maxBytes()), limits.segmentBytes(), this::runInBackground);
     }
 
     /**
@@ -73,11 +76,11 @@ public final class Spool implements AutoCloseable {
             Spool spool = new Spool(
                     real,
                     limits,
-                    FolderLock.take(
+                    FolderLock.acquire(
                                     real.resolve(LOCK),
                                     pid -> new OperatorNeededException("The spool " + real + " is in use by process "
                                             + pid + ". End that one first, or name another folder."))
-                            .signed());
+                            .writePid());
             try {
                 spool.recover();
                 return spool;
@@ -93,7 +96,7 @@ public final class Spool implements AutoCloseable {
     }
 
     /** Runs a task in the background, unless the spool is closed. The next {@link #open} then cleans up, or drops the generation. */
-    private void later(Runnable task) {
+    private void runInBackground(Runnable task) {
         try {
             housekeeping.execute(task);
         } catch (RejectedExecutionException closed) {
@@ -104,25 +107,26 @@ public final class Spool implements AutoCloseable {
     private void recover() throws IOException {
         List<Path> folders;
         try (Stream<Path> all = Files.list(folder)) {
-            folders = all.filter(path -> path.getFileName().toString().matches(FOLDER + "\\d{6}"))
+            folders = all.filter(path -> path.getFileName().toString().matches(FOLDER_PREFIX + "\\d{6}"))
                     .sorted(Comparator.<Path>naturalOrder().reversed())
                     .toList();
         }
         for (Path candidate : folders) {
-            if (number == 0) {
-                number = Integer.parseInt(candidate.getFileName().toString().substring(FOLDER.length()));
+            if (lastGenerationNumber == 0) {
+                lastGenerationNumber =
+                        Integer.parseInt(candidate.getFileName().toString().substring(FOLDER_PREFIX.length()));
             }
             if (current == null) {
-                long before = shared.space().used();
+                long before = shared.space().usedBytes();
                 try {
                     Generation found = Generation.reopen(candidate, shared);
                     current = found;
                     opened.add(found);
-                    findings.addAll(found.findings());
+                    recoveryWarnings.addAll(found.recoveryWarnings());
                     continue;
                 } catch (IOException e) {
-                    shared.space().release(shared.space().used() - before);
-                    findings.add(candidate.getFileName() + " was given up: " + e.getMessage());
+                    shared.space().release(shared.space().usedBytes() - before);
+                    recoveryWarnings.add(candidate.getFileName() + " was given up: " + e.getMessage());
                 }
             }
             remove(candidate);
@@ -139,8 +143,8 @@ public final class Spool implements AutoCloseable {
     }
 
     /** Describes the damaged or unfinished data that was dropped when the spool was opened. */
-    public List<String> findings() {
-        return List.copyOf(findings);
+    public List<String> recoveryWarnings() {
+        return List.copyOf(recoveryWarnings);
     }
 
     /** The generation to continue; null if there is none. */
@@ -149,13 +153,13 @@ public final class Spool implements AutoCloseable {
     }
 
     /** How many bytes all files take. */
-    public long used() {
-        return shared.space().used();
+    public long usedBytes() {
+        return shared.space().usedBytes();
     }
 
     /** How many they may take. */
-    long limit() {
-        return shared.space().limit();
+    long limitBytes() {
+        return shared.space().limitBytes();
     }
 
     /** Whether a spool that was full should receive again: an eighth of it is free. */
@@ -164,11 +168,12 @@ public final class Spool implements AutoCloseable {
     }
 
     /** Begins a generation with a snapshot of this position. */
-    public Generation beginCopy(String history, long offset) throws IOException {
-        return begin(new StreamStart(history, offset, 0), true); // after a snapshot the stream says which database
+    public Generation beginCopy(String replicationId, long offset) throws IOException {
+        return begin(
+                new StreamStart(replicationId, offset, 0), true); // after a snapshot the stream says which database
     }
 
-    /** Begins a generation without a snapshot, because the target holds all that is before this place. */
+    /** Begins a generation without a snapshot, because the target has everything before this position. */
     public Generation beginStream(StreamStart start) throws IOException {
         return begin(start, false);
     }
@@ -179,20 +184,23 @@ public final class Spool implements AutoCloseable {
             current = null;
             before.discard("the source began a new one before it had arrived as a whole");
         }
-        number++;
-        Generation next =
-                Generation.begin(folder.resolve(String.format("%s%06d", FOLDER, number)), origin, withSnapshot, shared);
+        lastGenerationNumber++;
+        Generation next = Generation.create(
+                folder.resolve(String.format("%s%06d", FOLDER_PREFIX, lastGenerationNumber)),
+                origin,
+                withSnapshot,
+                shared);
         opened.add(next);
         current = next;
         return next;
     }
 
     /** Gives up the current generation. */
-    public synchronized void abandon(Generation generation, String why) {
+    public synchronized void abandon(Generation generation, String reason) {
         if (current == generation) {
             current = null;
         }
-        generation.discard(why);
+        generation.discard(reason);
     }
 
     /** Finishes the background tasks, and releases the folder. Readers get an exception. */

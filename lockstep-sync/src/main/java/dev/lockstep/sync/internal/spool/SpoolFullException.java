@@ -2,11 +2,11 @@ package dev.lockstep.sync.internal.spool;
 
 import java.io.IOException;
 
-/** A spool has reached its limit. It kept none of the offered bytes. */
+/** The on-disk buffer for replication data has reached its size limit. It kept none of the offered bytes. */
 public final class SpoolFullException extends IOException {
 
-    SpoolFullException(long wanted, long used, long limit) {
-        super("the spool has " + used + " of at most " + limit + " bytes and cannot take " + wanted
+    SpoolFullException(long wantedBytes, long usedBytes, long limitBytes) {
+        super("the spool has " + usedBytes + " of at most " + limitBytes + " bytes and cannot take " + wantedBytes
                 + " more; let the target catch up, or allow a larger spool");
     }
 }

@@ -14,15 +14,16 @@ import java.util.List;
 import java.util.zip.CRC32C;
 
 /**
- * The record that a generation of a spool keeps beside its bytes. Immutable; replaced as a whole on the disk.
+ * The metadata file of a {@link Generation}: one buffered snapshot with the replication stream after it. Immutable; replaced atomically on
+ * disk.
  *
- * @param origin where its stream begins, and of which position its snapshot is
- * @param snapshot how many bytes the snapshot has; {@link #ARRIVING}, or {@link #NONE} if the stream began without one or the
- *     snapshot is not needed any more
+ * @param origin where its stream begins, which is the position of its snapshot
+ * @param snapshotBytes the size of the snapshot; {@link #ARRIVING}, or {@link #NONE} if the stream began without one or the snapshot is not
+ *     needed any more
  * @param id a random id of the snapshot
- * @param lineage the histories that its stream is part of, in their order
+ * @param lineage the replication IDs that its stream has had, in order
  */
-public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Section> lineage) {
+public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, List<Section> lineage) {
 
     static final long ARRIVING = -1;
     static final long NONE = -2;
@@ -31,46 +32,47 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Sec
     private static final String FILE = "record";
     private static final String FORMAT = "lockstep-spool 1";
 
-    /** From this offset on, the stream belongs to this history. */
-    record Section(String history, long from) {}
+    /** From this offset on, the stream has this replication ID. */
+    record Section(String replicationId, long from) {}
 
     public SpoolRecord {
         lineage = List.copyOf(lineage);
     }
 
-    static SpoolRecord begun(StreamStart origin, long snapshot) {
+    static SpoolRecord initial(StreamStart origin, long snapshotBytes) {
         String id = Long.toHexString(IDS.nextLong());
-        return new SpoolRecord(origin, snapshot, id, List.of(new Section(origin.history(), origin.offset())));
+        return new SpoolRecord(
+                origin, snapshotBytes, id, List.of(new Section(origin.replicationId(), origin.offset())));
     }
 
     SpoolRecord withSnapshot(long bytes) {
         return new SpoolRecord(origin, bytes, id, lineage);
     }
 
-    SpoolRecord continuedAs(String history, long from) {
+    SpoolRecord withReplicationId(String replicationId, long from) {
         List<Section> longer = new ArrayList<>(lineage);
-        longer.add(new Section(history, from));
-        return new SpoolRecord(origin, snapshot, id, longer);
+        longer.add(new Section(replicationId, from));
+        return new SpoolRecord(origin, snapshotBytes, id, longer);
     }
 
-    String history() {
-        return lineage.get(lineage.size() - 1).history();
+    String replicationId() {
+        return lineage.get(lineage.size() - 1).replicationId();
     }
 
-    /** The latest history that begins at an offset or before it. */
-    String historyAt(long offset) {
-        String history = lineage.get(0).history();
+    /** The latest replication ID that begins at or before an offset. */
+    String replicationIdAt(long offset) {
+        String replicationId = lineage.get(0).replicationId();
         for (Section section : lineage) {
-            history = section.from() <= offset ? section.history() : history;
+            replicationId = section.from() <= offset ? section.replicationId() : replicationId;
         }
-        return history;
+        return replicationId;
     }
 
     /** Whether the stream passes through a position, at or before {@code end}. */
-    boolean contains(String history, long offset, long end) {
+    boolean contains(String replicationId, long offset, long end) {
         for (int i = 0; i < lineage.size(); i++) {
             long until = i + 1 < lineage.size() ? lineage.get(i + 1).from() : end;
-            if (lineage.get(i).history().equals(history)
+            if (lineage.get(i).replicationId().equals(replicationId)
                     && offset >= lineage.get(i).from()
                     && offset <= until) {
                 return true;
@@ -83,13 +85,13 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Sec
     void write(Path folder) throws IOException {
         StringBuilder text = new StringBuilder();
         text.append(FORMAT).append('\n');
-        text.append("origin ").append(origin.history()).append(' ').append(origin.offset());
+        text.append("origin ").append(origin.replicationId()).append(' ').append(origin.offset());
         text.append(' ').append(origin.database()).append('\n');
-        text.append("snapshot ").append(snapshot).append('\n');
+        text.append("snapshot ").append(snapshotBytes).append('\n');
         text.append("id ").append(id).append('\n');
         for (Section section : lineage) {
             text.append("history ")
-                    .append(section.history())
+                    .append(section.replicationId())
                     .append(' ')
                     .append(section.from())
                     .append('\n');
@@ -124,14 +126,14 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Sec
         }
         List<Section> lineage = new ArrayList<>();
         StreamStart origin = new StreamStart("", 0, 0);
-        long snapshot = NONE;
+        long snapshotBytes = NONE;
         String id = "";
         for (String line : text.substring(0, sum).lines().skip(1).toList()) {
             String[] words = line.split(" ", -1);
             switch (words[0]) {
                 case "origin" ->
                     origin = new StreamStart(words[1], Long.parseLong(words[2]), Integer.parseInt(words[3]));
-                case "snapshot" -> snapshot = Long.parseLong(words[1]);
+                case "snapshot" -> snapshotBytes = Long.parseLong(words[1]);
                 case "id" -> id = words[1];
                 case "history" -> lineage.add(new Section(words[1], Long.parseLong(words[2])));
                 default -> throw new IOException(file + " speaks of '" + words[0] + "', which is not known here");
@@ -140,7 +142,7 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Sec
         if (lineage.isEmpty()) {
             throw new IOException(file + " names no history");
         }
-        return new SpoolRecord(origin, snapshot, id, lineage);
+        return new SpoolRecord(origin, snapshotBytes, id, lineage);
     }
 
     private static String checksum(String text) {

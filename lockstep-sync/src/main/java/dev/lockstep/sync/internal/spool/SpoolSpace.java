@@ -4,63 +4,63 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The disk space that the files of one spool share. Thread-safe. */
+/** Accounts for the disk space that the files of one {@link Spool} (a buffer for replication data) share. Thread-safe. */
 final class SpoolSpace {
 
-    private final long limit;
-    private final AtomicLong used = new AtomicLong();
+    private final long limitBytes;
+    private final AtomicLong usedBytes = new AtomicLong();
 
-    /** What lists have of the space that is not {@link #used}. */
+    /** The free space that temporary key lists have borrowed. */
     private final Map<KeyList, Long> loans = new ConcurrentHashMap<>();
 
-    SpoolSpace(long limit) {
-        this.limit = limit;
+    SpoolSpace(long limitBytes) {
+        this.limitBytes = limitBytes;
     }
 
-    void take(long bytes) throws SpoolFullException {
-        long now = used.addAndGet(bytes);
-        if (now > limit) {
-            used.addAndGet(-bytes);
-            throw new SpoolFullException(bytes, now - bytes, limit);
+    void reserve(long bytes) throws SpoolFullException {
+        long newUsedBytes = usedBytes.addAndGet(bytes);
+        if (newUsedBytes > limitBytes) {
+            usedBytes.addAndGet(-bytes);
+            throw new SpoolFullException(bytes, newUsedBytes - bytes, limitBytes);
         }
-        if (!loans.isEmpty() && now + lent() > limit) {
+        if (!loans.isEmpty() && newUsedBytes + lentBytes() > limitBytes) {
             loans.keySet().forEach(KeyList::close);
         }
     }
 
-    /** Lets a list have free space, until {@link #take} needs it and closes the list. False if there is not enough. */
+    /** Lets a list have free space, until {@link #reserve} needs it and closes the list. False if there is not enough. */
     boolean lend(KeyList to, long bytes) {
         loans.merge(to, bytes, Long::sum);
-        return used() + lent() <= limit;
+        return usedBytes() + lentBytes() <= limitBytes;
     }
 
-    void giveBack(KeyList from) {
+    void returnLoan(KeyList from) {
         loans.remove(from);
     }
 
-    private long lent() {
+    private long lentBytes() {
         return loans.values().stream().mapToLong(Long::longValue).sum();
     }
 
     /** Counts what is there already, even beyond the limit. */
     void addExisting(long bytes) {
-        used.addAndGet(bytes);
+        usedBytes.addAndGet(bytes);
     }
 
     void release(long bytes) {
-        used.addAndGet(-bytes);
+        usedBytes.addAndGet(-bytes);
     }
 
     /** Whether an eighth of it is free. */
     boolean hasRoom() {
-        return used() <= limit - limit / 8;
+        return usedBytes() <= limitBytes - limitBytes / 8;
     }
 
-    long used() {
-        return used.get();
+    long usedBytes() {
+        return usedBytes.get();
     }
 
-    long limit() {
-        return limit;
+    long limitBytes() {
+        return limitBytes;
     }
 }

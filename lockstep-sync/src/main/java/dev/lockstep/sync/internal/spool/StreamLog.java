@@ -28,17 +28,17 @@ final class StreamLog implements StreamBytes {
 
     // Guarded by this.
     private final List<StreamSegment> segments = new ArrayList<>();
-    private int waiting;
+    private int waitingReaders;
     private boolean closed;
 
     private volatile long start;
     private volatile long end;
-    private final List<String> findings = new ArrayList<>();
+    private final List<String> recoveryWarnings = new ArrayList<>();
 
     /** Held during an append, so that no file is created once {@link #close} has returned. */
-    private final Object appending = new Object();
+    private final Object appendLock = new Object();
 
-    private final Object reading = new Object();
+    private final Object readLock = new Object();
     /** Where the last read took place; guarded by {@code reading}. */
     private @Nullable SegmentReader reader;
 
@@ -49,7 +49,7 @@ final class StreamLog implements StreamBytes {
     }
 
     /** Creates an empty log, whose first byte will be the one after this offset. */
-    static StreamLog begin(Path folder, long offset, int segmentBytes, SpoolSpace space) throws IOException {
+    static StreamLog create(Path folder, long offset, int segmentBytes, SpoolSpace space) throws IOException {
         StreamLog log = new StreamLog(folder, segmentBytes, space);
         log.segments.add(new StreamSegment(folder, offset));
         Files.createFile(log.last().file);
@@ -72,12 +72,12 @@ final class StreamLog implements StreamBytes {
             throw new IOException(folder + " has no file of a stream");
         }
         for (int i = 0; i + 1 < starts.size(); i++) {
-            log.segments.add(StreamSegment.followed(folder, starts.get(i), starts.get(i + 1)));
+            log.segments.add(StreamSegment.openSealed(folder, starts.get(i), starts.get(i + 1)));
         }
         StreamSegment last = new StreamSegment(folder, starts.get(starts.size() - 1));
-        String finding = last.recover();
-        if (finding != null) {
-            log.findings.add(finding);
+        String warning = last.recover();
+        if (warning != null) {
+            log.recoveryWarnings.add(warning);
         }
         log.segments.add(last);
         log.start = starts.get(0);
@@ -97,8 +97,8 @@ final class StreamLog implements StreamBytes {
     }
 
     /** The damage that was found and cut off when it was opened. */
-    List<String> findings() {
-        return List.copyOf(findings);
+    List<String> recoveryWarnings() {
+        return List.copyOf(recoveryWarnings);
     }
 
     private synchronized StreamSegment last() {
@@ -111,7 +111,7 @@ final class StreamLog implements StreamBytes {
      * @throws SpoolFullException if there is no room left within the limit
      */
     void append(ByteBuf bytes) throws IOException {
-        synchronized (appending) {
+        synchronized (appendLock) {
             checkOpen();
             appendBlocks(bytes);
         }
@@ -127,13 +127,13 @@ final class StreamLog implements StreamBytes {
         long reached = end;
         try {
             while (bytes.isReadable()) {
-                int length = Math.min(bytes.readableBytes(), StreamSegment.MAX_BLOCK);
+                int length = Math.min(bytes.readableBytes(), StreamSegment.MAX_BLOCK_BYTES);
                 StreamSegment segment = segmentFor(reached);
-                space.take(StreamSegment.BLOCK_HEAD + length);
+                space.reserve(StreamSegment.BLOCK_HEADER_BYTES + length);
                 try {
                     segment.append(bytes, bytes.readerIndex(), length, reached);
                 } catch (IOException e) {
-                    space.release(StreamSegment.BLOCK_HEAD + length);
+                    space.release(StreamSegment.BLOCK_HEADER_BYTES + length);
                     throw e;
                 }
                 bytes.skipBytes(length);
@@ -142,7 +142,7 @@ final class StreamLog implements StreamBytes {
         } finally {
             synchronized (this) {
                 end = reached;
-                if (waiting > 0) {
+                if (waitingReaders > 0) {
                     notifyAll();
                 }
             }
@@ -171,9 +171,9 @@ final class StreamLog implements StreamBytes {
         if (!awaitByte(offset, waitNanos)) {
             return 0;
         }
-        synchronized (reading) {
+        synchronized (readLock) {
             try {
-                return block(offset).copy(offset, into);
+                return seekToBlock(offset).copy(offset, into);
             } catch (ClosedChannelException e) {
                 reader = null;
                 if (Thread.interrupted()) {
@@ -190,11 +190,11 @@ final class StreamLog implements StreamBytes {
             throw new IOException("The stream is known up to offset " + end + ", and was to be read from " + offset);
         }
         if (offset == end && !closed && waitNanos > 0) {
-            waiting++;
+            waitingReaders++;
             try {
                 TimeUnit.NANOSECONDS.timedWait(this, waitNanos);
             } finally {
-                waiting--;
+                waitingReaders--;
             }
         }
         checkOpen();
@@ -204,34 +204,38 @@ final class StreamLog implements StreamBytes {
         return offset < end;
     }
 
-    private SegmentReader block(long offset) throws IOException {
-        SegmentReader at = reader;
-        if (at != null && at.has(offset)) {
-            return at;
+    private SegmentReader seekToBlock(long offset) throws IOException {
+        SegmentReader current = reader;
+        if (current != null && current.has(offset)) {
+            return current;
         }
         long next;
-        if (at != null && at.offset() >= 0 && at.offset() + at.length() == offset && offset < at.segment.end()) {
+        if (current != null
+                && current.offset() >= 0
+                && current.offset() + current.length() == offset
+                && offset < current.segment.end()) {
             next = offset;
         } else {
             StreamSegment segment = segment(offset);
-            if (at == null || at.segment != segment) {
+            if (current == null || current.segment != segment) {
                 closeReader();
-                at = new SegmentReader(segment);
-                reader = at;
+                current = new SegmentReader(segment);
+                reader = current;
             }
-            long[] place = segment.placeBefore(offset);
-            at.seek(place[1]);
-            next = place[0];
+            // {the block's offset, its position in the file}
+            long[] indexEntry = segment.floorIndexEntry(offset);
+            current.seek(indexEntry[1]);
+            next = indexEntry[0];
         }
         do {
-            String damage = at.advance(next);
+            String damage = current.advance(next);
             if (damage != null) {
-                throw new IOException(at.segment.file + " is damaged at offset " + next + ": " + damage
+                throw new IOException(current.segment.file + " is damaged at offset " + next + ": " + damage
                         + ". The source has to send the rest again: remove the spool and start a new full copy");
             }
-            next += at.length();
-        } while (!at.has(offset));
-        return at;
+            next += current.length();
+        } while (!current.has(offset));
+        return current;
     }
 
     private synchronized StreamSegment segment(long offset) throws IOException {
@@ -252,39 +256,39 @@ final class StreamLog implements StreamBytes {
 
     /** Removes the files that hold only bytes before this offset. */
     void release(long offset) throws IOException {
-        List<StreamSegment> gone = new ArrayList<>();
+        List<StreamSegment> removed = new ArrayList<>();
         synchronized (this) {
             while (segments.size() > 1 && segments.get(1).start <= offset) {
-                gone.add(segments.remove(0));
+                removed.add(segments.remove(0));
             }
             start = segments.get(0).start;
         }
-        for (StreamSegment segment : gone) {
+        for (StreamSegment segment : removed) {
             Files.deleteIfExists(segment.file);
             space.release(segment.size());
         }
     }
 
     void close() throws IOException {
-        synchronized (appending) {
+        synchronized (appendLock) {
             synchronized (this) {
                 closed = true;
                 notifyAll();
             }
             last().close();
         }
-        synchronized (reading) {
+        synchronized (readLock) {
             closeReader();
         }
     }
 
     void delete() throws IOException {
         close();
-        List<StreamSegment> gone;
+        List<StreamSegment> removed;
         synchronized (this) {
-            gone = List.copyOf(segments);
+            removed = List.copyOf(segments);
         }
-        for (StreamSegment segment : gone) {
+        for (StreamSegment segment : removed) {
             if (Files.deleteIfExists(segment.file)) {
                 space.release(segment.size());
             }

@@ -16,10 +16,10 @@ final class StreamSegment {
     /* A block is its length (4 bytes), a checksum (4 bytes, CRC-32C of offset, length and content) and its content. The checksum
      * includes the offset, so that a stale block at another place is not accepted. */
 
-    static final int BLOCK_HEAD = 8;
-    static final int MAX_BLOCK = 64 << 10;
-    /** The distance in bytes between two entries of {@link #places}. */
-    private static final int STRIDE = 256 << 10;
+    static final int BLOCK_HEADER_BYTES = 8;
+    static final int MAX_BLOCK_BYTES = 64 << 10;
+    /** The distance in bytes between two entries of {@link #sparseIndex}. */
+    private static final int INDEX_INTERVAL_BYTES = 256 << 10;
 
     private static final String PREFIX = "stream-";
     private static final String SUFFIX = ".log";
@@ -30,18 +30,18 @@ final class StreamSegment {
     private volatile long end;
 
     private volatile long size;
-    private @Nullable FileChannel writing;
+    private @Nullable FileChannel writeChannel;
 
-    /** Whether the position of {@link #writing} is known to be {@link #size}, which saves a system call. */
+    /** Whether the position of {@link #writeChannel} is known to be {@link #size}, which saves a system call. */
     private boolean isAtEnd;
 
-    private final ByteBuffer head = ByteBuffer.allocateDirect(BLOCK_HEAD);
+    private final ByteBuffer header = ByteBuffer.allocateDirect(BLOCK_HEADER_BYTES);
     private final CRC32C crc = new CRC32C();
 
-    /** Pairs of an offset and the place in the file where its block begins; guarded by this. */
-    private long[] places = new long[16];
+    /** Pairs of a stream offset and the file position of its block; guarded by this. */
+    private long[] sparseIndex = new long[16];
 
-    private int placeCount;
+    private int indexLength;
 
     StreamSegment(Path folder, long start) {
         this.file = folder.resolve(String.format("%s%020d%s", PREFIX, start, SUFFIX));
@@ -51,7 +51,7 @@ final class StreamSegment {
     }
 
     /** An existing segment that another one follows at {@code end}. */
-    static StreamSegment followed(Path folder, long start, long end) throws IOException {
+    static StreamSegment openSealed(Path folder, long start, long end) throws IOException {
         StreamSegment segment = new StreamSegment(folder, start);
         segment.end = end;
         segment.size = Files.size(segment.file);
@@ -86,74 +86,74 @@ final class StreamSegment {
         long fileSize = Files.size(file);
         size = fileSize; // so that the reader checks the whole file
         SegmentReader reader = new SegmentReader(this);
-        String finding = null;
+        String warning = null;
         try {
-            long at = start;
+            long offset = start;
             while (reader.position() < fileSize) {
-                long place = reader.position();
-                String damage = reader.advance(at);
+                long position = reader.position();
+                String damage = reader.advance(offset);
                 if (damage != null) {
-                    finding = file.getFileName() + ": from offset " + at + " on, " + (fileSize - place)
+                    warning = file.getFileName() + ": from offset " + offset + " on, " + (fileSize - position)
                             + " bytes were given up: " + damage;
                     break;
                 }
-                at += reader.length();
-                addToIndex(at, reader.position());
-                end = at;
+                offset += reader.length();
+                addToIndex(offset, reader.position());
+                end = offset;
             }
-            size = finding == null ? fileSize : reader.position();
+            size = warning == null ? fileSize : reader.position();
         } finally {
             reader.close();
         }
-        if (finding != null) {
+        if (warning != null) {
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
                 channel.truncate(size);
             }
         }
-        return finding;
+        return warning;
     }
 
-    /** Appends one block of at most {@link #MAX_BLOCK} bytes. */
+    /** Appends one block of at most {@link #MAX_BLOCK_BYTES} bytes. */
     void append(ByteBuf bytes, int index, int length, long offset) throws IOException {
-        FileChannel channel = writing;
+        FileChannel channel = writeChannel;
         if (channel == null) {
             channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-            writing = channel;
+            writeChannel = channel;
             isAtEnd = false;
         }
         ByteBuffer[] content = bytes.nioBuffers(index, length);
         crc.reset();
-        int sum = checksum(crc, head, offset, length, content);
-        head.clear();
-        head.putInt(length).putInt(sum).flip();
+        int sum = checksum(crc, header, offset, length, content);
+        header.clear();
+        header.putInt(length).putInt(sum).flip();
         ByteBuffer[] block = new ByteBuffer[content.length + 1];
-        block[0] = head;
+        block[0] = header;
         System.arraycopy(content, 0, block, 1, content.length);
-        long place = size;
+        long position = size;
         try {
             if (!isAtEnd) {
-                channel.position(place);
+                channel.position(position);
             }
             isAtEnd = false;
-            for (long left = BLOCK_HEAD + (long) length; left > 0; ) {
+            for (long left = BLOCK_HEADER_BYTES + (long) length; left > 0; ) {
                 left -= channel.write(block);
             }
         } catch (IOException e) {
-            cutBack(channel, place, e);
+            truncate(channel, position, e);
             throw e;
         }
         isAtEnd = true;
-        addToIndex(offset, place);
-        size = place + BLOCK_HEAD + length;
+        addToIndex(offset, position);
+        size = position + BLOCK_HEADER_BYTES + length;
         end = offset + length;
     }
 
     /** Truncates a partly written block, which would waste space on a full disk. */
-    private static void cutBack(FileChannel channel, long place, IOException why) {
+    private static void truncate(FileChannel channel, long position, IOException cause) {
         try {
-            channel.truncate(place);
+            channel.truncate(position);
         } catch (IOException e) {
-            why.addSuppressed(e);
+            cause.addSuppressed(e);
         }
     }
 
@@ -171,30 +171,30 @@ final class StreamSegment {
         return (int) crc.getValue();
     }
 
-    private synchronized void addToIndex(long offset, long place) {
-        if (placeCount > 0 && place - places[placeCount - 1] < STRIDE) {
+    private synchronized void addToIndex(long offset, long position) {
+        if (indexLength > 0 && position - sparseIndex[indexLength - 1] < INDEX_INTERVAL_BYTES) {
             return;
         }
-        if (placeCount + 2 > places.length) {
-            places = Arrays.copyOf(places, 2 * places.length);
+        if (indexLength + 2 > sparseIndex.length) {
+            sparseIndex = Arrays.copyOf(sparseIndex, 2 * sparseIndex.length);
         }
-        places[placeCount++] = offset;
-        places[placeCount++] = place;
+        sparseIndex[indexLength++] = offset;
+        sparseIndex[indexLength++] = position;
     }
 
-    /** Where to begin to look for an offset: a block that begins at it or before, and its place in the file. */
-    synchronized long[] placeBefore(long offset) {
-        int i = placeCount - 2;
-        while (i > 0 && places[i] > offset) {
+    /** Returns {offset, file position} of the last indexed block that begins at or before the offset. */
+    synchronized long[] floorIndexEntry(long offset) {
+        int i = indexLength - 2;
+        while (i > 0 && sparseIndex[i] > offset) {
             i -= 2;
         }
-        return new long[] {places[i], places[i + 1]};
+        return new long[] {sparseIndex[i], sparseIndex[i + 1]};
     }
 
     void close() throws IOException {
-        if (writing != null) {
-            writing.close();
-            writing = null;
+        if (writeChannel != null) {
+            writeChannel.close();
+            writeChannel = null;
         }
     }
 }

@@ -1,7 +1,7 @@
 /**
- * Keeps what has arrived and is not applied yet, in files.
+ * Buffers a source shard's snapshot and replication stream on disk until the target has applied them.
  *
- * <p>Knows about disk space and damage, but not what the bytes mean.
+ * <p>Handles disk space and corruption, but does not interpret the bytes.
  */
 @NullMarked
 package dev.lockstep.sync.internal.spool;

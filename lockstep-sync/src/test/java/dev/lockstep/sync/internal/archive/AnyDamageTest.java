@@ -34,7 +34,7 @@ class AnyDamageTest {
     @ParameterizedTest
     @CsvSource({"false, false", "true, false", "false, true"})
     void isFoundOrHarmless(boolean packs, boolean isUploaded) throws Exception {
-        Map<String, Function<MomentChoice, RestorePoint>> choices = new LinkedHashMap<>();
+        Map<String, Function<MomentSelector, RestorePoint>> choices = new LinkedHashMap<>();
         Path folder = made(packs, isUploaded, choices);
         Map<String, String> whole = restored(folder, choices);
         assertThat(FileCheck.of(folder, LoadListener.NONE).verdict()).isEqualTo(FileCheck.Verdict.SOUND);
@@ -77,7 +77,7 @@ class AnyDamageTest {
     }
 
     /** Two shards with two runs each, an exact moment, and a slot that moves. */
-    private Path made(boolean packs, boolean isUploaded, Map<String, Function<MomentChoice, RestorePoint>> choices)
+    private Path made(boolean packs, boolean isUploaded, Map<String, Function<MomentSelector, RestorePoint>> choices)
             throws Exception {
         List<String> after = isUploaded ? MadeBackup.uploadTo(temp.resolve("copy")) : List.of();
         try (MadeBackup made = new MadeBackup(temp.resolve("backup"), MadeBackup.START, null, 2)) {
@@ -103,7 +103,7 @@ class AnyDamageTest {
                 }
             }
             choices.put("marked", choice -> choice.named("marked", 0));
-            choices.put("latest", MomentChoice::latest);
+            choices.put("latest", MomentSelector::latest);
             if (isUploaded) { // the machine is lost while the backup runs
                 made.closeFiles();
                 made.tidy(packs, after);
@@ -115,10 +115,10 @@ class AnyDamageTest {
     }
 
     /** Leaves out what is refused. */
-    private static Map<String, String> restored(Path folder, Map<String, Function<MomentChoice, RestorePoint>> choices)
-            throws Exception {
+    private static Map<String, String> restored(
+            Path folder, Map<String, Function<MomentSelector, RestorePoint>> choices) throws Exception {
         Map<String, String> data = new LinkedHashMap<>();
-        for (Map.Entry<String, Function<MomentChoice, RestorePoint>> choice : choices.entrySet()) {
+        for (Map.Entry<String, Function<MomentSelector, RestorePoint>> choice : choices.entrySet()) {
             try {
                 data.put(choice.getKey(), MadeBackup.data(choice.getValue().apply(MadeBackup.choice(folder))));
             } catch (OperatorNeededException e) {

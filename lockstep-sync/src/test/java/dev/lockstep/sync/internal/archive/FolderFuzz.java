@@ -71,7 +71,7 @@ final class FolderFuzz {
             }
             Path old = MadeBackup.copy(
                     Path.of(FolderFuzz.class.getResource("/backup-format-1").toURI()), folder.resolve("old"));
-            Path manifest = RunFile.manifest(old.resolve("shard-0/run-1"));
+            Path manifest = RunFile.manifestPath(old.resolve("shard-0/run-1"));
             Files.writeString(manifest, Files.readString(manifest).replaceFirst(" endoffset 258.*", ""));
         }
         return MadeBackup.files(folder, "(new|old)/(" + names + ")");
@@ -107,23 +107,23 @@ final class FolderFuzz {
         String text = String.join("\n", lines) + "\n";
         return (file.matches("(moments|exact)/.*")
                         ? lines.stream()
-                                .map(line -> CheckedText.withChecksum(line) + "\n")
+                                .map(line -> ChecksummedText.withChecksum(line) + "\n")
                                 .collect(Collectors.joining())
-                        : text + "crc32c " + CheckedText.sum(text) + "\n")
+                        : text + "crc32c " + ChecksummedText.checksum(text) + "\n")
                 .getBytes(StandardCharsets.UTF_8);
     }
 
     private static void use(Path folder) throws IOException {
         BackupFolder backup = BackupFolder.open(folder);
         backup.gaps();
-        backup.examine((file, damage) -> assertThat(damage).contains(folder.toString()), warning -> {});
+        backup.checkAndListFiles((file, damage) -> assertThat(damage).contains(folder.toString()), warning -> {});
         assertThat(backup.damage()).allMatch(damage -> damage.contains(folder.toString()));
-        MomentChoice choice = new MomentChoice(backup, true);
+        MomentSelector choice = new MomentSelector(backup, true);
         choice.latest();
         for (BackupFolder.Period period : backup.periods()) {
             choice.at(period.first().time(), 1);
         }
-        for (BackupFolder.Named named : backup.named()) {
+        for (BackupFolder.NamedMoment named : backup.namedMoments()) {
             choice.named(named.name(), 1);
         }
     }

@@ -1,13 +1,13 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.command.CommandStream;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.file.SoundFile;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.file.VerifiedFile;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.spool.StreamStart;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
@@ -32,7 +32,7 @@ public final class MadeBackup implements AutoCloseable {
     public static final Instant START = Instant.parse("2026-01-05T10:00:00Z");
 
     public final Path folder;
-    public final Archive archive;
+    public final BackupArchive archive;
     public final MomentLog log;
     public Instant now;
     private final List<Shard> shards = new ArrayList<>();
@@ -65,10 +65,10 @@ public final class MadeBackup implements AutoCloseable {
                             + aux("repl-offset", "" + offset) + "\u00fe\0\0\1k" + (char) value.length() + value
                             + "\u00ff\0\0\0\0\0\0\0\0")
                     .getBytes(StandardCharsets.ISO_8859_1);
-            run = archive.newRun(number, now);
-            writer = RunWriter.begin(
+            run = archive.newRunPath(number, now);
+            writer = RunWriter.create(
                     run,
-                    archive.session(),
+                    archive.sessionId(),
                     SnapshotBytes.of(rdb, 0, rdb.length),
                     new StreamStart(history, offset, 0),
                     now);
@@ -81,22 +81,22 @@ public final class MadeBackup implements AutoCloseable {
 
         /** Continues the newest run. */
         public Shard resume() throws IOException {
-            run = Serial.in(folder.resolve(Run.SHARD + number), Run.PREFIX)
+            run = FileId.listFiles(folder.resolve(BackupRun.SHARD_PREFIX + number), BackupRun.RUN_PREFIX)
                     .lastEntry()
                     .getValue();
-            writer = RunWriter.resume(run, archive.session());
-            history = writer.end().history();
-            offset = writer.end().offset();
+            writer = RunWriter.resume(run, archive.sessionId());
+            history = writer.endPosition().replicationId();
+            offset = writer.endPosition().offset();
             return this;
         }
 
         public Shard write(String... words) throws IOException {
-            CommandWords command = CommandWords.of(words);
-            Unit unit =
-                    new Unit(offset, offset + command.bytes(), new CommandWords[] {command}, new int[] {0}, 0, false);
+            RespCommand command = RespCommand.of(words);
+            ReplicationUnit unit = new ReplicationUnit(
+                    offset, offset + command.totalBytes(), new RespCommand[] {command}, new int[] {0}, 0, false);
             writer.append(unit, index -> command);
             writer.commit(now, false);
-            offset = unit.to();
+            offset = unit.endOffset();
             return this;
         }
 
@@ -111,9 +111,9 @@ public final class MadeBackup implements AutoCloseable {
 
     /** @param keep null for what the folder remembers */
     public MadeBackup(Path folder, Instant now, Duration keep, int shardCount) throws IOException {
-        this.archive = Archive.open(
+        this.archive = BackupArchive.open(
                 folder,
-                new Archive.Source("redis://made", "made", identity -> true, Set.of()),
+                new BackupArchive.Source("redis://made", "made", identity -> true, Set.of()),
                 keep,
                 now,
                 warning -> {});
@@ -151,12 +151,13 @@ public final class MadeBackup implements AutoCloseable {
         return new RecordedMoment(
                 now,
                 shards.stream()
-                        .map(one -> new RecordedMoment.Part(new Position(one.history, one.offset), one.slots, one.keys))
+                        .map(one -> new RecordedMoment.ShardState(
+                                new Position(one.history, one.offset), one.slots, one.keys))
                         .toList());
     }
 
     public void closeFiles() throws IOException {
-        log.close();
+        log.closeCurrentFile();
         for (Shard shard : shards) {
             shard.writer.commit(now, true);
         }
@@ -165,11 +166,12 @@ public final class MadeBackup implements AutoCloseable {
     /** As a running backup does every few seconds. */
     public void tidy(boolean packs, List<String> after) throws IOException, InterruptedException {
         BackupFolder backup = BackupFolder.open(folder);
-        Instant horizon = now.minus(archive.keep());
-        Retention.updateHead(archive, backup, horizon, log.firstOpenFile());
-        new ClosedFiles(folder, packs, after, Duration.ofMinutes(1), Clock.fixed(now, ZoneOffset.UTC), warning -> {})
-                .packAndHandOn(backup, log.firstOpenFile());
-        Retention.apply(backup, horizon, Set.of());
+        Instant horizon = now.minus(archive.retention());
+        Retention.updateHeader(archive, backup, horizon, log.firstOpenFileId());
+        new ClosedFileUploader(
+                        folder, packs, after, Duration.ofMinutes(1), Clock.fixed(now, ZoneOffset.UTC), warning -> {})
+                .compressAndUpload(backup, log.firstOpenFileId());
+        Retention.deleteExpired(backup, horizon, Set.of());
     }
 
     /** A program for {@code --after} that copies each file to the same path in that folder. */
@@ -179,7 +181,7 @@ public final class MadeBackup implements AutoCloseable {
 
     /** Ends in good order. */
     public void stop(boolean packs, List<String> after) throws IOException, InterruptedException {
-        log.close();
+        log.closeCurrentFile();
         for (Shard shard : shards) {
             shard.finish();
         }
@@ -221,19 +223,19 @@ public final class MadeBackup implements AutoCloseable {
         StringBuilder text = new StringBuilder();
         for (RestorePoint.Shard shard : cut.shards()) {
             text.append(SlotRange.text(shard.slots())).append(':');
-            try (SoundData data = new SoundData(shard.files())) {
-                data.read(bytes -> {});
+            try (VerifiedServerData data = new VerifiedServerData(shard.files())) {
+                data.verify(bytes -> {});
                 if (data.damage() != null) {
                     throw new OperatorNeededException(data.damage().toString());
                 }
-                for (SoundFile file : data.files()) {
-                    byte[] snapshot = file.file().bytes(0, (int) file.snapshotEnd());
+                for (VerifiedFile file : data.files()) {
+                    byte[] snapshot = file.file().readBytes(0, (int) file.snapshotEnd());
                     text.append(new String(snapshot, StandardCharsets.ISO_8859_1).replaceAll("(?s).*\1k.|[^ -~]", ""));
                     CommandStream stream = file.commands();
-                    for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
-                        for (int i = 0; i < unit.count(); i++) {
+                    for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
+                        for (int i = 0; i < unit.commandCount(); i++) {
                             text.append(' ')
-                                    .append(unit.command(i).text(unit.command(i).count() - 1));
+                                    .append(unit.command(i).text(unit.command(i).argCount() - 1));
                         }
                     }
                 }
@@ -243,8 +245,8 @@ public final class MadeBackup implements AutoCloseable {
         return text.toString();
     }
 
-    public static MomentChoice choice(Path folder) {
-        return new MomentChoice(BackupFolder.open(folder), false);
+    public static MomentSelector choice(Path folder) {
+        return new MomentSelector(BackupFolder.open(folder), false);
     }
 
     public static List<Path> files(Path folder, String regex) throws IOException {

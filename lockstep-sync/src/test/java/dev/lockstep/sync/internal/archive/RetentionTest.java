@@ -66,7 +66,7 @@ class RetentionTest {
         MadeBackup.night(folder, day(0), Duration.ofDays(90), "a");
         MadeBackup.night(folder, day(30), null, "b");
         MadeBackup.night(folder, day(60), null, "c");
-        Files.writeString(folder.resolve(FolderHead.FILE), "lockstep-backup 1\ndeployment redis://made\n");
+        Files.writeString(folder.resolve(BackupHeader.FILE_NAME), "lockstep-backup 1\ndeployment redis://made\n");
 
         MadeBackup.night(folder, day(60).plusSeconds(3_600), null, "d");
         assertThat(restorable()).containsExactly("a", "b", "c", "d");
@@ -87,7 +87,9 @@ class RetentionTest {
         }
         MadeBackup.night(folder, day(100), null, "a");
         MadeBackup.night(folder, day(101), null, "b");
-        assertThat(BackupFolder.open(folder).named()).singleElement().matches(BackupFolder.Named::isPinned);
+        assertThat(BackupFolder.open(folder).namedMoments())
+                .singleElement()
+                .matches(BackupFolder.NamedMoment::isPinned);
         assertThat(MadeBackup.data(MadeBackup.choice(folder).named("large", 0))).endsWith("large;");
         assertThat(MadeBackup.choice(folder).latest().warnings())
                 .singleElement()

@@ -25,21 +25,21 @@ class RunWriterTest {
             made.stop(packs, List.of());
             RunIndex index = BackupFolder.open(folder).runs().get(0).index();
             assertThat(index.crcBySha256()).hasSize(3);
-            CheckedText.write(
+            ChecksummedText.write(
                     index.path(),
-                    index.lines().stream()
+                    index.toLines().stream()
                             .filter(line -> hasCrc || !line.startsWith("file-crc32c"))
                             .toList());
 
-            try (RunWriter writer = RunWriter.resume(run, made.archive.session())) {
+            try (RunWriter writer = RunWriter.resume(run, made.archive.sessionId())) {
                 for (RunFile file : index.files()) {
                     assertThat(writer.findDamagedFile()).isEmpty();
-                    byte[] intact = Files.readAllBytes(file.onDisk());
+                    byte[] intact = Files.readAllBytes(file.actualPath());
                     byte[] changed = intact.clone();
                     changed[changed.length / 2] ^= 1;
-                    Files.write(file.onDisk(), changed);
-                    assertThat(writer.findDamagedFile()).contains(file.onDisk());
-                    Files.write(file.onDisk(), intact);
+                    Files.write(file.actualPath(), changed);
+                    assertThat(writer.findDamagedFile()).contains(file.actualPath());
+                    Files.write(file.actualPath(), intact);
                 }
             }
         }
@@ -51,9 +51,9 @@ class RunWriterTest {
         RunIndex index = BackupFolder.open(folder).runs().get(0).index();
         assertThat(index.crcBySha256()).hasSameSizeAs(index.files());
 
-        try (MadeBackup made = new MadeBackup(folder, index.begun().plusSeconds(100));
+        try (MadeBackup made = new MadeBackup(folder, index.startedAt().plusSeconds(100));
                 RunWriter writer =
-                        RunWriter.resume(BackupFolder.open(folder).latestRuns().get(0), made.archive.session())) {
+                        RunWriter.resume(BackupFolder.open(folder).latestRuns().get(0), made.archive.sessionId())) {
             assertThat(writer.findDamagedFile()).isEmpty();
         }
     }

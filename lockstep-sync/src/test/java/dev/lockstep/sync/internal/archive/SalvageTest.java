@@ -22,11 +22,11 @@ class SalvageTest {
     Path folder;
 
     private RestorePoint latest() {
-        return new MomentChoice(BackupFolder.open(folder), true).make(MomentChoice::latest);
+        return new MomentSelector(BackupFolder.open(folder), true).select(MomentSelector::latest);
     }
 
     private RestorePoint until(int second) {
-        return new MomentChoice(BackupFolder.open(folder), true).make(choice -> choice.at(at(second), 0));
+        return new MomentSelector(BackupFolder.open(folder), true).select(choice -> choice.at(at(second), 0));
     }
 
     private static Instant at(int second) {
@@ -51,7 +51,7 @@ class SalvageTest {
 
         assertThat(MadeBackup.data(latest())).endsWith("a first;");
         assertThat(latest().time()).isEqualTo(at(10));
-        assertThat(latest().salvaged()).containsExactly(increment + " is damaged", AFTER + at(10));
+        assertThat(latest().salvageLosses()).containsExactly(increment + " is damaged", AFTER + at(10));
     }
 
     @Test
@@ -67,7 +67,7 @@ class SalvageTest {
         assertThat(latest().warnings()).singleElement().asString().contains("FLUSHALL of shard-0", "choose " + at(30));
         assertThat(MadeBackup.data(until(30))).contains(":a 1;", ":b;");
         assertThat(until(59).warnings()).isEmpty();
-        assertThat(until(59).salvaged()).contains(AFTER + at(30) + ", and any keys that moved there since");
+        assertThat(until(59).salvageLosses()).contains(AFTER + at(30) + ", and any keys that moved there since");
     }
 
     @ParameterizedTest
@@ -93,7 +93,7 @@ class SalvageTest {
         assertThatThrownBy(MadeBackup.choice(folder)::latest).hasMessageContaining("--salvage");
         assertThat(MadeBackup.data(latest())).isEqualTo("0-16383:" + data + ";");
         assertThat(latest().time()).isEqualTo(at(how.equals("damaged") ? 0 : 21));
-        assertThat(latest().salvaged())
+        assertThat(latest().salvageLosses())
                 .filteredOn(text -> text.endsWith("incr.aof is damaged"))
                 .hasSize(how.equals("damaged") ? 1 : 0);
     }
@@ -114,7 +114,7 @@ class SalvageTest {
 
         for (RestorePoint point : List.of(latest(), until(15))) {
             assertThat(MadeBackup.data(point)).endsWith(hasSomeWrites ? ":a 1;" : ":a;");
-            assertThat(point.salvaged()).containsExactly(AFTER + START);
+            assertThat(point.salvageLosses()).containsExactly(AFTER + START);
         }
     }
 }

@@ -83,13 +83,13 @@ class UploadedCopyTest {
             made.moment();
 
             assertThatThrownBy(() -> made.tidy(false, List.of("false"))).hasMessageContaining("exit code 1");
-            assertThat(UploadNote.read(made.folder).orElseThrow())
-                    .matches(note -> note.reaches() == null && note.failingSince() != null);
+            assertThat(UploadStatus.read(made.folder).orElseThrow())
+                    .matches(note -> note.restorableUntil() == null && note.failingSince() != null);
 
             made.tidy(false, List.of("true"));
             made.tidy(false, MadeBackup.uploadTo(copy())); // another program gets all files again
-            assertThat(UploadNote.read(made.folder).orElseThrow())
-                    .matches(note -> closed.equals(note.reaches()) && note.failingSince() == null);
+            assertThat(UploadStatus.read(made.folder).orElseThrow())
+                    .matches(note -> closed.equals(note.restorableUntil()) && note.failingSince() == null);
             assertThat(BackupFolder.open(copy()).latestTime()).contains(closed);
             assertThat(at(closed)).endsWith("a 1;");
         }
@@ -102,11 +102,11 @@ class UploadedCopyTest {
         MadeBackup.night(folder, START, null, "a");
         List<String> waitsForTheWarning =
                 List.of("timeout", "60", "sh", "-c", "until [ -e \"$0\" ]; do sleep 0.01; done", warned.toString());
-        ClosedFiles.Delay warnings =
+        ClosedFileUploader.SlowUploadListener warnings =
                 text -> Files.writeString(warned, text, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
 
-        new ClosedFiles(folder, false, waitsForTheWarning, Duration.ofMillis(50), Clock.systemUTC(), warnings)
-                .packAndHandOn(BackupFolder.open(folder), new Serial(0, ""));
+        new ClosedFileUploader(folder, false, waitsForTheWarning, Duration.ofMillis(50), Clock.systemUTC(), warnings)
+                .compressAndUpload(BackupFolder.open(folder), new FileId(0, ""));
 
         assertThat(warned).content().contains("base.rdb has run for");
     }

@@ -36,14 +36,14 @@ class BackupWarningsTest {
 
     @Test
     void aTroubleLastsWhileItsWarningsComeAndEndsAfterTwoQuietMinutes() {
-        assertThat(warnings.haveLasted(PATIENCE, at(0))).isFalse();
+        assertThat(warnings.havePersistedFor(PATIENCE, at(0))).isFalse();
 
         warnEachSecond(0, 300);
-        assertThat(warnings.haveLasted(PATIENCE, at(300))).isFalse();
-        assertThat(warnings.haveLasted(PATIENCE, at(301))).isTrue();
-        assertThat(warnings.haveLasted(PATIENCE, at(420))).isFalse();
+        assertThat(warnings.havePersistedFor(PATIENCE, at(300))).isFalse();
+        assertThat(warnings.havePersistedFor(PATIENCE, at(301))).isTrue();
+        assertThat(warnings.havePersistedFor(PATIENCE, at(420))).isFalse();
 
         warnEachSecond(420, 430);
-        assertThat(warnings.haveLasted(PATIENCE, at(430))).isFalse();
+        assertThat(warnings.havePersistedFor(PATIENCE, at(430))).isFalse();
     }
 }

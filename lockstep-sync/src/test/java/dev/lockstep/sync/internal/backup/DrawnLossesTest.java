@@ -146,14 +146,14 @@ class DrawnLossesTest {
 
         void tick() throws IOException;
 
-        default void see(Incidents.Flush flush) {}
+        default void see(IncidentTracker.Flush flush) {}
 
         List<Candidate> listed();
     }
 
     private static final class InFolder implements Observer {
         private final MadeBackup made;
-        private Incidents incidents;
+        private IncidentTracker incidents;
         private Instant flushedAt = Instant.EPOCH;
 
         InFolder(MadeBackup made) {
@@ -162,20 +162,20 @@ class DrawnLossesTest {
 
         @Override
         public void start() throws IOException {
-            incidents = new Incidents(BackupFolder.open(made.folder));
+            incidents = new IncidentTracker(BackupFolder.open(made.folder));
         }
 
         @Override
         public void tick() throws IOException {
-            incidents.see(made.moment());
-            if (incidents.hasUnnamed() || made.now.isBefore(flushedAt.plusSeconds(5))) {
-                incidents.nameMomentsBefore(BackupFolder.open(made.folder), made.now, warning -> {});
+            incidents.onMoment(made.moment());
+            if (incidents.hasUnnamedLoss() || made.now.isBefore(flushedAt.plusSeconds(5))) {
+                incidents.recordDueIncidents(BackupFolder.open(made.folder), made.now, warning -> {});
             }
         }
 
         @Override
-        public void see(Incidents.Flush flush) {
-            incidents.see(flush);
+        public void see(IncidentTracker.Flush flush) {
+            incidents.onFlush(flush);
             flushedAt = flush.time();
         }
 
@@ -205,13 +205,13 @@ class DrawnLossesTest {
             detector = new LossDetector(loss -> {
                 if (losses.stream().noneMatch(known -> loss.isCoveredBy(known.time()))) {
                     losses.add(loss);
-                    reportedUntil = loss.lostMost() ? loss.time() : reportedUntil;
+                    reportedUntil = loss.lostMostKeys() ? loss.time() : reportedUntil;
                 }
             });
-            Instant recent = made.now.minus(Incidents.FULL_REPLAY);
+            Instant recent = made.now.minus(IncidentTracker.FULL_REPLAY_WINDOW);
             lastDay.stream()
                     .filter(moment -> moment.time().isAfter(recent)
-                            || moment.time().getEpochSecond() % Incidents.REPLAY_STRIDE == 0)
+                            || moment.time().getEpochSecond() % IncidentTracker.REPLAY_STRIDE == 0)
                     .forEach(moment -> detector.replay(moment, until));
         }
 
@@ -271,8 +271,8 @@ class DrawnLossesTest {
             for (int i = 0; i < seconds; i++) {
                 changeBatch();
                 // Long before a loss, the moments that a new process would replay are enough.
-                if (seconds - i <= Incidents.FULL_REPLAY.toSeconds()
-                        || (made.now.getEpochSecond() + 1) % Incidents.REPLAY_STRIDE == 0) {
+                if (seconds - i <= IncidentTracker.FULL_REPLAY_WINDOW.toSeconds()
+                        || (made.now.getEpochSecond() + 1) % IncidentTracker.REPLAY_STRIDE == 0) {
                     tick();
                 } else {
                     made.now = made.now.plusSeconds(1);
@@ -363,7 +363,7 @@ class DrawnLossesTest {
         private void flush(int shards, Instant time) throws Exception {
             for (int i = 0; i < shards; i++) {
                 MadeBackup.Shard shard = made.shard(i);
-                observer.see(new Incidents.Flush(
+                observer.see(new IncidentTracker.Flush(
                         i, shard.run, new Position(shard.history, shard.offset), "FLUSHALL", 0, time));
                 shard.write("FLUSHALL");
                 remaining[i] = 0;

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -20,7 +20,7 @@ class MomentScheduleTest {
 
     private long ask(long took, long roundTrip) {
         now += schedule.millisToWait(now) + took;
-        schedule.answeredIn(took, new Distance(roundTrip));
+        schedule.recordLatency(took, new RoundTripTime(roundTrip));
         return now % 1_000;
     }
 

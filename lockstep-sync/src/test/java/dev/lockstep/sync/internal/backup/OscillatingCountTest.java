@@ -27,14 +27,15 @@ class OscillatingCountTest {
                 long keys = 5_000 - deleted + Math.round(1_000 * (1 - Math.cos(second / 4.0)));
                 detector.add(new RecordedMoment(
                         Instant.ofEpochSecond(second),
-                        List.of(new RecordedMoment.Part(new Position("a".repeat(40), second), ShardSlots.ALL, keys))));
+                        List.of(new RecordedMoment.ShardState(
+                                new Position("a".repeat(40), second), ShardSlots.ALL, keys))));
             }
             detector.reportIfEnded(Instant.MAX);
 
-            Map<LossCandidate, KeyCounts.Sample> candidates = losses.get(0).candidates();
+            Map<LossCandidate, KeyCountSeries.Sample> candidates = losses.get(0).candidates();
             long preferred = candidates.values().iterator().next().time().getEpochSecond() - start;
             assertThat(preferred).as("start %d: %s", start, candidates).isBetween(seconds == 3 ? -2L : -330L, 0L);
-            assertThat(losses.get(0).latest().time().getEpochSecond())
+            assertThat(losses.get(0).latestCandidate().time().getEpochSecond())
                     .as("start %d: %s", start, candidates)
                     .isGreaterThanOrEqualTo(start - 2);
         }

@@ -316,7 +316,7 @@ final class ClientCommands implements AutoCloseable {
         } else if (line.startsWith("FUNCTIONS ")) {
             byte[] libraries = (byte[]) Objects.requireNonNull(client.ok("FUNCTION", "DUMP"));
             client.ok("FUNCTION", "FLUSH");
-            checked(line, client.call(CommandWords.of("FUNCTION", "RESTORE", "").with(2, libraries)));
+            checked(line, client.call(RespCommand.of("FUNCTION", "RESTORE", "").withArg(2, libraries)));
         } else if (line.startsWith("GONE ")) {
             gone(line.split(" ", -1));
         } else {
@@ -332,7 +332,7 @@ final class ClientCommands implements AutoCloseable {
         return isBefore7 || error.startsWith("ERR unknown command") || error.equals("ERR syntax error");
     }
 
-    private void wake(CommandWords blocking, CommandWords waking) {
+    private void wake(RespCommand blocking, RespCommand waking) {
         if (isBefore7
                 && ((List<?>) Objects.requireNonNull(client.ok("COMMAND", "INFO", blocking.name()))).get(0) == null) {
             return;
@@ -361,7 +361,7 @@ final class ClientCommands implements AutoCloseable {
             restore.set(0, "RESTORE-ASKING");
         }
         restore.addAll(List.of(line).subList(3, line.length));
-        CommandWords words = CommandWords.of(restore.toArray(String[]::new)).with(3, payload);
+        RespCommand words = RespCommand.of(restore.toArray(String[]::new)).withArg(3, payload);
         checked(String.join(" ", line), client.call(words));
     }
 
@@ -376,7 +376,7 @@ final class ClientCommands implements AutoCloseable {
         client.close();
     }
 
-    private static CommandWords words(String line) {
+    private static RespCommand words(String line) {
         List<String> words = new ArrayList<>();
         Matcher matcher = WORD.matcher(line);
         while (matcher.find()) {
@@ -385,6 +385,6 @@ final class ClientCommands implements AutoCloseable {
                             ? matcher.group(2)
                             : matcher.group(1).replace("\\n", "\n"));
         }
-        return CommandWords.of(words.toArray(String[]::new));
+        return RespCommand.of(words.toArray(String[]::new));
     }
 }

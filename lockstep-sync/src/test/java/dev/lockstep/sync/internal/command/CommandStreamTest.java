@@ -59,12 +59,12 @@ class CommandStreamTest {
         return text.toString();
     }
 
-    private static String text(Unit unit) {
+    private static String text(ReplicationUnit unit) {
         StringBuilder text = new StringBuilder(unit.isTransaction() ? "[" : "");
-        for (int i = 0; i < unit.count(); i++) {
+        for (int i = 0; i < unit.commandCount(); i++) {
             text.append(i == 0 ? "" : ";").append(unit.database(i)).append(':');
-            CommandWords words = unit.command(i);
-            for (int j = 0; j < words.count(); j++) {
+            RespCommand words = unit.command(i);
+            for (int j = 0; j < words.argCount(); j++) {
                 text.append(j == 0 ? "" : " ").append(new String(words.bytes(j), ISO_8859_1));
             }
         }
@@ -83,7 +83,7 @@ class CommandStreamTest {
         List<String> units = new ArrayList<>();
         long at = START;
         while (true) {
-            Unit unit = next(commands);
+            ReplicationUnit unit = next(commands);
             if (unit == null && source.isOver()) {
                 if (sound) {
                     assertThat(at).as("bytes in units").isEqualTo(START + stream.length());
@@ -91,9 +91,9 @@ class CommandStreamTest {
                 return units;
             }
             if (unit != null) {
-                assertThat(unit.from()).isEqualTo(at);
-                assertThat(unit.to()).isGreaterThan(at).isLessThanOrEqualTo(START + stream.length());
-                at = unit.to();
+                assertThat(unit.startOffset()).isEqualTo(at);
+                assertThat(unit.endOffset()).isGreaterThan(at).isLessThanOrEqualTo(START + stream.length());
+                at = unit.endOffset();
                 if (!unit.isEmpty()) {
                     units.add(text(unit));
                 }
@@ -101,7 +101,7 @@ class CommandStreamTest {
         }
     }
 
-    private static @Nullable Unit next(CommandStream commands) {
+    private static @Nullable ReplicationUnit next(CommandStream commands) {
         try {
             return commands.next(1);
         } catch (IOException | InterruptedException e) {
@@ -148,13 +148,13 @@ class CommandStreamTest {
     void whatIsNoCommandMovesTheOffsetOnceNothingElseIsThere() {
         String stream = command("PING") + command("SELECT", "4") + command("INCR", "a") + command("PING") + "\n";
         CommandStream commands = new CommandStream(new Arriving(stream.getBytes(ISO_8859_1)), START, 0, 100);
-        Unit first = next(commands);
+        ReplicationUnit first = next(commands);
         assertThat(first).isNotNull();
         assertThat(text(first)).isEqualTo("4:INCR a");
-        Unit second = next(commands);
+        ReplicationUnit second = next(commands);
         assertThat(second).isNotNull();
         assertThat(second.isEmpty()).isTrue();
-        assertThat(second.to()).isEqualTo(START + stream.length());
+        assertThat(second.endOffset()).isEqualTo(START + stream.length());
         assertThat(second.databaseAfter()).isEqualTo(4);
         assertThat(next(commands)).isNull();
     }
@@ -162,7 +162,7 @@ class CommandStreamTest {
     @Test
     void theDatabaseIsTheOneThatWasGiven() {
         byte[] stream = command("INCR", "a").getBytes(ISO_8859_1);
-        Unit unit = next(new CommandStream(new Arriving(stream), START, 7, 100));
+        ReplicationUnit unit = next(new CommandStream(new Arriving(stream), START, 7, 100));
         assertThat(unit).isNotNull();
         assertThat(text(unit)).isEqualTo("7:INCR a");
     }

@@ -24,10 +24,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** The table of what becomes of a command. It is 1,000,000 ms since 1970 at the source, and its database is 0. */
 class EffectDecisionTest {
 
-    private static final TargetShape WHOLE = new TargetShape(false, 16);
-    private static final TargetShape SHARDED = new TargetShape(true, 1);
+    private static final TargetCapabilities WHOLE = new TargetCapabilities(false, 16);
+    private static final TargetCapabilities SHARDED = new TargetCapabilities(true, 1);
 
-    private static Effect decide(String command, TargetShape target) {
+    private static CommandEffect decide(String command, TargetCapabilities target) {
         return EffectDecision.of(words(command), 0, target, 1_000_000);
     }
 
@@ -127,7 +127,7 @@ class EffectDecisionTest {
             """)
     void keys_of_several_slots_are_told_apart_on_a_sharded_target_only(String command, String effect) {
         assertThat(text(decide(command, SHARDED))).isEqualTo(effect);
-        assertThat(decide(command, WHOLE)).isInstanceOf(Effect.OneSlot.class);
+        assertThat(decide(command, WHOLE)).isInstanceOf(CommandEffect.SingleSlot.class);
     }
 
     @ParameterizedTest
@@ -172,7 +172,7 @@ class EffectDecisionTest {
         assertThat(text(decide("MOVE k 1", SHARDED))).startsWith("refused: MOVE to database 1");
         assertThat(text(decide("COPY k k DB 1", SHARDED))).startsWith("refused: COPY to database 1");
         assertThat(text(decide("COPY a b DB 1", SHARDED))).startsWith("refused: COPY to another database");
-        TargetShape both = new TargetShape(true, 16);
+        TargetCapabilities both = new TargetCapabilities(true, 16);
         assertThat(text(decide("MOVE k 1", both))).isEqualTo("MOVE k 1");
     }
 
@@ -193,13 +193,15 @@ class EffectDecisionTest {
             """)
     void what_a_target_does_not_know_is_said_in_older_words_if_there_are_some(String command, String effect) {
         Set<ReplicatedCommand> unknown = EnumSet.of(MSETEX, HSETEX, HPEXPIREAT, HPERSIST, XDELEX, XACKDEL, VADD);
-        assertThat(text(decide(command, new TargetShape(false, 16, unknown)))).isEqualTo(effect);
-        assertThat(text(decide(command, new TargetShape(true, 1, unknown)))).isEqualTo(effect);
+        assertThat(text(decide(command, new TargetCapabilities(false, 16, unknown))))
+                .isEqualTo(effect);
+        assertThat(text(decide(command, new TargetCapabilities(true, 1, unknown))))
+                .isEqualTo(effect);
     }
 
     @Test
     void a_target_that_knows_times_of_fields_gets_them() {
-        TargetShape redis74 = new TargetShape(false, 16, EnumSet.of(HSETEX));
+        TargetCapabilities redis74 = new TargetCapabilities(false, 16, EnumSet.of(HSETEX));
         assertThat(text(decide("HSETEX k PXAT 7 FIELDS 2 f v g w", redis74)))
                 .isEqualTo("HPEXPIREAT k 7 FIELDS 2 f g | HSET k f v g w");
         assertThat(text(decide("HSETEX k KEEPTTL FIELDS 1 f v", redis74)))
@@ -208,7 +210,7 @@ class EffectDecisionTest {
 
     @Test
     void what_goes_to_another_database_is_not_read_in_this_one() {
-        TargetShape renamed = new TargetShape(false, 16, EnumSet.of(MOVE, COPY));
+        TargetCapabilities renamed = new TargetCapabilities(false, 16, EnumSet.of(MOVE, COPY));
         assertThat(text(decide("MOVE k 1", renamed)))
                 .startsWith("refused: the target does not know MOVE to another database");
         assertThat(text(decide("COPY k l DB 1", renamed)))
@@ -254,14 +256,14 @@ class EffectDecisionTest {
     void what_only_a_target_without_slots_can_do_is_refused_by_others() {
         for (String command :
                 new String[] {"SORT {a}1 BY w_* STORE {a}2", "SORT {a}1 GET o_* STORE {a}2", "PFCOUNT a b"}) {
-            assertThat(decide(command, WHOLE)).isInstanceOf(Effect.OneSlot.class);
-            assertThat(decide(command, SHARDED)).as(command).isInstanceOf(Effect.Refused.class);
+            assertThat(decide(command, WHOLE)).isInstanceOf(CommandEffect.SingleSlot.class);
+            assertThat(decide(command, SHARDED)).as(command).isInstanceOf(CommandEffect.Refused.class);
         }
     }
 
     @Test
     void a_refusal_shows_no_value() {
-        CommandWords secret = CommandWords.of("hunter2 swordfish".getBytes(StandardCharsets.UTF_8), new byte[] {1});
+        RespCommand secret = RespCommand.of("hunter2 swordfish".getBytes(StandardCharsets.UTF_8), new byte[] {1});
         assertThat(text(EffectDecision.of(secret, 0, WHOLE, 0)))
                 .contains("of 17 bytes")
                 .doesNotContain("hunter2");
@@ -278,15 +280,17 @@ class EffectDecisionTest {
         };
         ReplicatedCommand[] commands = ReplicatedCommand.values();
         for (int i = 0; i < 10_000; i++) {
-            String line = commands[random.nextInt(commands.length)].words();
+            String line = commands[random.nextInt(commands.length)].commandName();
             for (int j = random.nextInt(7); j > 0; j--) {
                 line += " " + (random.nextBoolean() ? "k" + j : options[random.nextInt(options.length)]);
             }
-            Effect effect = decide(line, random.nextBoolean() ? WHOLE : SHARDED);
+            CommandEffect effect = decide(line, random.nextBoolean() ? WHOLE : SHARDED);
             assertThat(text(effect)).as(line).isNotEmpty();
-            if (effect instanceof Effect.OneSlot one) {
-                SlotCommand later = one.command().withGrace(5);
-                assertThat(later.command().written(later.words())).as(line).isNotEmpty();
+            if (effect instanceof CommandEffect.SingleSlot one) {
+                SlotCommand later = one.command().withDelayedExpiry(5);
+                assertThat(later.type().writtenKeyIndexes(later.args()))
+                        .as(line)
+                        .isNotEmpty();
             }
         }
     }

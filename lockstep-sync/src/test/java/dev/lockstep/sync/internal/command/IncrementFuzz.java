@@ -2,18 +2,18 @@ package dev.lockstep.sync.internal.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.KeyDiffersException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.file.FuzzTarget;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.file.SoundFile;
+import dev.lockstep.sync.internal.file.VerifiedFile;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
 import dev.lockstep.sync.internal.load.FilePlanner;
 import dev.lockstep.sync.internal.load.OfflineChecks;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.failure.DivergenceException;
-import dev.lockstep.sync.internal.failure.KeyDiffersException;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -26,7 +26,7 @@ import java.util.zip.GZIPOutputStream;
 /** Commands are searched for damage, plain and packed. Then each one before the damage is planned for three targets, as a load does. */
 final class IncrementFuzz {
 
-    private static final Selection SOME = Selection.parse("exclude=m* map-prefix=a=b");
+    private static final KeySelection SOME = KeySelection.parse("exclude=m* map-prefix=a=b");
 
     private IncrementFuzz() {}
 
@@ -35,31 +35,31 @@ final class IncrementFuzz {
     }
 
     private static void read(byte[] input, Path folder) throws Exception {
-        try (SoundData data = FuzzTarget.read(folder.resolve("a.aof"), input)) {
+        try (VerifiedServerData data = FuzzTarget.read(folder.resolve("a.aof"), input)) {
             OfflineChecks.refusal(data);
-            FilePlanner cluster = planner(new TargetShape(true, 1), 12, Selection.ALL);
-            FilePlanner older = planner(new TargetShape(false, 16), 9, SOME);
-            SoundFile file = data.files().get(0);
+            FilePlanner cluster = planner(new TargetCapabilities(true, 1), 12, KeySelection.ALL);
+            FilePlanner older = planner(new TargetCapabilities(false, 16), 9, SOME);
+            VerifiedFile file = data.files().get(0);
             CommandStream stream = file.commands();
             long commands = 0;
-            for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
-                for (int i = 0; i < unit.count(); i++) {
+            for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
+                for (int i = 0; i < unit.commandCount(); i++) {
                     plan(cluster, unit, i);
                     plan(older, unit, i);
                 }
-                commands += unit.count();
+                commands += unit.commandCount();
             }
-            assertThat(commands).isEqualTo(data.commands());
+            assertThat(commands).isEqualTo(data.commandCount());
             if (input[0] == '*') {
-                try (SoundData packed = FuzzTarget.read(folder.resolve("b.aof"), packed(input))) {
-                    assertThat(packed.commands()).isEqualTo(commands);
+                try (VerifiedServerData packed = FuzzTarget.read(folder.resolve("b.aof"), packed(input))) {
+                    assertThat(packed.commandCount()).isEqualTo(commands);
                     assertThat(packed.damage() == null).isEqualTo(data.damage() == null);
                 }
             }
         }
     }
 
-    private static FilePlanner planner(TargetShape shape, int format, Selection selection) {
+    private static FilePlanner planner(TargetCapabilities shape, int format, KeySelection selection) {
         return new FilePlanner(
                 shape,
                 new RdbFormat(format),
@@ -70,7 +70,7 @@ final class IncrementFuzz {
                 ProvisionalTimes.ofFields());
     }
 
-    private static void plan(FilePlanner planner, Unit unit, int index) throws Exception {
+    private static void plan(FilePlanner planner, ReplicationUnit unit, int index) throws Exception {
         try {
             planner.check(unit, index);
         } catch (OperatorNeededException
@@ -80,7 +80,7 @@ final class IncrementFuzz {
                 | IndexOutOfBoundsException
                 | IllegalArgumentException
                 | ArithmeticException e) {
-            // CommandWalk refuses each of these with the file and the byte
+            // AofCommandReader refuses each of these with the file and the byte
         }
     }
 

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Replay implements AutoCloseable {
 
-    private final TargetShape shape;
+    private final TargetCapabilities shape;
     private final IntUnaryOperator portOfSlot;
     private final Map<Integer, RespSocket> nodes = new HashMap<>();
     private final Map<Integer, RespSocket> bySlot = new HashMap<>();
@@ -33,77 +33,80 @@ final class Replay implements AutoCloseable {
     /** The kinds of effects that there were. */
     final Map<String, Integer> kinds = new LinkedHashMap<>();
 
-    Replay(TargetShape shape, List<Integer> ports, IntUnaryOperator portOfSlot) {
+    Replay(TargetCapabilities shape, List<Integer> ports, IntUnaryOperator portOfSlot) {
         this.shape = shape;
         this.portOfSlot = portOfSlot;
         ports.forEach(port -> nodes.put(port, new RespSocket(port)));
     }
 
-    void apply(CommandWords sent) {
-        Effect effect = EffectDecision.of(sent, database, shape, System.currentTimeMillis());
+    void apply(RespCommand sent) {
+        CommandEffect effect = EffectDecision.of(sent, database, shape, System.currentTimeMillis());
         commands.add(Objects.requireNonNull(ReplicatedCommand.of(sent)));
         kinds.merge(effect.getClass().getSimpleName(), 1, Integer::sum);
-        if (effect instanceof Effect.OneSlot one) {
+        if (effect instanceof CommandEffect.SingleSlot one) {
             carryOut(one.command());
-        } else if (effect instanceof Effect.Split split) {
+        } else if (effect instanceof CommandEffect.Split split) {
             split.commands().forEach(this::carryOut);
-        } else if (effect instanceof Effect.Relocation relocation) {
+        } else if (effect instanceof CommandEffect.Relocation relocation) {
             relocate(relocation);
-        } else if (effect instanceof Effect.Transfer transfer) {
+        } else if (effect instanceof CommandEffect.Transfer transfer) {
             byte[] element = transfer.element();
-            Object peeked = ok(transfer.fromSlot(), transfer.peek());
-            ok(transfer.toSlot(), transfer.put(element == null ? (byte[]) Objects.requireNonNull(peeked) : element));
-            ok(transfer.fromSlot(), transfer.take());
-        } else if (effect instanceof Effect.Computation computation) {
+            Object peeked = ok(transfer.fromSlot(), transfer.peekCommand());
+            ok(
+                    transfer.toSlot(),
+                    transfer.addCommand(element == null ? (byte[]) Objects.requireNonNull(peeked) : element));
+            ok(transfer.fromSlot(), transfer.removeCommand());
+        } else if (effect instanceof CommandEffect.Computation computation) {
             compute(computation);
-        } else if (effect instanceof Effect.Flush flush) {
-            everywhere(flush.words());
-        } else if (effect instanceof Effect.SwapDatabases swap) {
-            everywhere(swap.words());
-        } else if (effect instanceof Effect.Functions functions) {
-            everywhere(functions.words());
-        } else if (sent.is(0, "SELECT")) {
+        } else if (effect instanceof CommandEffect.Flush flush) {
+            everywhere(flush.args());
+        } else if (effect instanceof CommandEffect.SwapDatabases swap) {
+            everywhere(swap.args());
+        } else if (effect instanceof CommandEffect.Functions functions) {
+            everywhere(functions.args());
+        } else if (sent.argEquals(0, "SELECT")) {
             database = Math.toIntExact(sent.number(1));
-            everywhere(CommandWords.of("SELECT", Integer.toString(database)));
-        } else if (effect instanceof Effect.Refused refused) {
+            everywhere(RespCommand.of("SELECT", Integer.toString(database)));
+        } else if (effect instanceof CommandEffect.Refused refused) {
             throw new AssertionError(CommandText.text(sent) + " is refused: " + refused.reason());
-        } else if (!(effect instanceof Effect.Nothing || effect instanceof Effect.Framing)) {
+        } else if (!(effect instanceof CommandEffect.NoOp || effect instanceof CommandEffect.Framing)) {
             throw new AssertionError(CommandText.text(sent) + " is not expected to be " + effect);
         }
     }
 
     /** Whether a command on one slot is answered as expected. */
-    boolean isAnsweredAsExpected(CommandWords sent) {
-        SlotCommand command =
-                ((Effect.OneSlot) EffectDecision.of(sent, database, shape, System.currentTimeMillis())).command();
-        return isExpected(command, node(command.slot()).call(command.words()));
+    boolean isAnsweredAsExpected(RespCommand sent) {
+        SlotCommand command = ((CommandEffect.SingleSlot)
+                        EffectDecision.of(sent, database, shape, System.currentTimeMillis()))
+                .command();
+        return isExpected(command, node(command.slot()).call(command.args()));
     }
 
     private void carryOut(SlotCommand plain) {
-        SlotCommand command = plain.withGrace(grace);
-        Object reply = ok(command.slot(), command.words());
+        SlotCommand command = plain.withDelayedExpiry(grace);
+        Object reply = ok(command.slot(), command.args());
         // Some servers name fields that have never been there.
         boolean lacksField = reply instanceof List<?> elements && elements.contains(-2L);
         if (!isExpected(command, reply) && !lacksField) {
-            throw new AssertionError(CommandText.text(command.words()) + " is answered " + reply);
+            throw new AssertionError(CommandText.text(command.args()) + " is answered " + reply);
         }
     }
 
     private static boolean isExpected(SlotCommand command, @Nullable Object reply) {
         if (reply == null) {
-            return command.reply().allowsNull();
+            return command.expectedReply().allowsNull();
         } else if (reply instanceof Long integer) {
-            return command.reply().allows(integer);
+            return command.expectedReply().allowsInteger(integer);
         } else if (reply instanceof List<?> elements) {
             long positive = elements.stream()
                     .filter(element -> element instanceof Long integer && integer > 0)
                     .count();
-            return command.reply().allowsArray(elements.size(), (int) positive);
+            return command.expectedReply().allowsArray(elements.size(), (int) positive);
         }
         return !(reply instanceof RespSocket.ErrorReply);
     }
 
-    private void relocate(Effect.Relocation relocation) {
+    private void relocate(CommandEffect.Relocation relocation) {
         copy(relocation.from(), relocation.to().bytes(), relocation.to().slot());
         if (!relocation.keepsSource()) {
             ok(relocation.from().slot(), command("DEL", relocation.from().bytes()));
@@ -111,7 +114,7 @@ final class Replay implements AutoCloseable {
     }
 
     /** Copies a value with its expiry; nothing if there is none. */
-    private boolean copy(Effect.SlotKey from, byte[] to, int slot) {
+    private boolean copy(CommandEffect.SlotKey from, byte[] to, int slot) {
         byte[] payload = (byte[]) ok(from.slot(), command("DUMP", from.bytes()));
         if (payload == null) {
             return false;
@@ -129,29 +132,29 @@ final class Replay implements AutoCloseable {
         return true;
     }
 
-    private void compute(Effect.Computation computation) {
+    private void compute(CommandEffect.Computation computation) {
         Map<Integer, byte[]> names = new HashMap<>();
         for (int place : computation.keysInOtherSlots()) {
-            String name = "copy" + place + "{" + computation.words().text(computation.destination()) + "}";
+            String name = "copy" + place + "{" + computation.args().text(computation.destinationIndex()) + "}";
             names.put(place, name.getBytes(StandardCharsets.UTF_8));
             copy(
-                    new Effect.SlotKey(computation.words(), place, shape.slot(computation.words(), place)),
+                    new CommandEffect.SlotKey(computation.args(), place, shape.slot(computation.args(), place)),
                     names.get(place),
                     computation.slot());
         }
-        ok(computation.slot(), computation.with(names));
+        ok(computation.slot(), computation.withTempKeys(names));
         names.values().forEach(name -> ok(computation.slot(), command("DEL", name)));
     }
 
-    private void everywhere(CommandWords words) {
+    private void everywhere(RespCommand words) {
         nodes.values().forEach(node -> ok(node.call(words), words));
     }
 
-    private @Nullable Object ok(int slot, CommandWords words) {
+    private @Nullable Object ok(int slot, RespCommand words) {
         return ok(node(slot).call(words), words);
     }
 
-    private static @Nullable Object ok(@Nullable Object reply, CommandWords words) {
+    private static @Nullable Object ok(@Nullable Object reply, RespCommand words) {
         if (reply instanceof RespSocket.ErrorReply error) {
             throw new AssertionError(CommandText.text(words) + ": " + error.text());
         }
@@ -162,11 +165,11 @@ final class Replay implements AutoCloseable {
         return bySlot.computeIfAbsent(slot, s -> Objects.requireNonNull(nodes.get(portOfSlot.applyAsInt(s))));
     }
 
-    private static CommandWords command(String name, byte[]... arguments) {
+    private static RespCommand command(String name, byte[]... arguments) {
         List<byte[]> words = new ArrayList<>();
         words.add(ascii(name));
         words.addAll(List.of(arguments));
-        return CommandWords.of(words.toArray(byte[][]::new));
+        return RespCommand.of(words.toArray(byte[][]::new));
     }
 
     private static byte[] ascii(String text) {

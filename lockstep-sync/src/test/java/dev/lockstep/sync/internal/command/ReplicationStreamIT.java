@@ -73,7 +73,7 @@ class ReplicationStreamIT {
             clients.run(ClientCommands.SEVERAL_DATABASES);
             replay(tap, source, replay);
             assertEqual(source, target, 16);
-            assertThat(replay.kinds).containsKeys("OneSlot", "SwapDatabases", "Flush");
+            assertThat(replay.kinds).containsKeys("SingleSlot", "SwapDatabases", "Flush");
             assertThat(replay.commands).contains(ReplicatedCommand.SELECT, ReplicatedCommand.MOVE);
 
             clients.run(ClientCommands.THE_END);
@@ -93,7 +93,7 @@ class ReplicationStreamIT {
             List<Integer> ports =
                     target.primaries().stream().map(LocalServer::port).toList();
             try (Replay replay = new Replay(
-                            new TargetShape(true, 1),
+                            new TargetCapabilities(true, 1),
                             ports,
                             slot -> target.primary(slot).port());
                     StreamTap tap = new StreamTap(source.primary().port());
@@ -103,7 +103,7 @@ class ReplicationStreamIT {
 
                 assertEqual(source, target, 1);
                 assertThat(replay.kinds)
-                        .containsKeys("OneSlot", "Split", "Relocation", "Transfer", "Computation", "Functions");
+                        .containsKeys("SingleSlot", "Split", "Relocation", "Transfer", "Computation", "Functions");
                 assertThat(replay.commands).containsAnyOf(ReplicatedCommand.PUBLISH, ReplicatedCommand.SPUBLISH);
                 clients.run(ClientCommands.THE_END);
                 replay(tap, source, replay);
@@ -133,15 +133,15 @@ class ReplicationStreamIT {
 
     private static Replay toOne(LocalDeployment target) {
         int port = target.primary().port();
-        return new Replay(new TargetShape(false, 16), List.of(port), slot -> port);
+        return new Replay(new TargetCapabilities(false, 16), List.of(port), slot -> port);
     }
 
     /** What has been replayed has to be nearly all of what a server may send, or else this would prove little. */
     private static void assertComplete(Replay replay, LocalDeployment source) {
         Set<String> unseen = new TreeSet<>();
         for (ReplicatedCommand command : ReplicatedCommand.values()) {
-            String name = command.words().replace(' ', '|');
-            if (command.sentInstead() == null
+            String name = command.commandName().replace(' ', '|');
+            if (command.replicatedAs() == null
                     && !replay.commands.contains(command)
                     && ((List<?>) Objects.requireNonNull(source.primary().command("COMMAND", "INFO", name))).get(0)
                             != null) {

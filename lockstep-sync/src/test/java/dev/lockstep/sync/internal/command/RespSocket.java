@@ -35,13 +35,13 @@ public final class RespSocket implements AutoCloseable {
     }
 
     /** The reply: bytes, a String (status), a Long, a List of these, an {@link ErrorReply}, or null. */
-    public @Nullable Object call(CommandWords command) {
+    public @Nullable Object call(RespCommand command) {
         send(command);
         return receive();
     }
 
     public @Nullable Object call(String... command) {
-        return call(CommandWords.of(command));
+        return call(RespCommand.of(command));
     }
 
     /** The reply to a command that must not fail. */
@@ -56,14 +56,14 @@ public final class RespSocket implements AutoCloseable {
     /** The replies to one command on each of these keys, which are sent together. */
     public List<@Nullable Object> each(String command, List<String> keys) {
         ByteBuf out = Unpooled.buffer();
-        keys.forEach(key -> CommandWords.of(command, key).writeTo(out));
+        keys.forEach(key -> RespCommand.of(command, key).writeTo(out));
         send(out);
         List<@Nullable Object> replies = new ArrayList<>();
         keys.forEach(key -> replies.add(receive()));
         return replies;
     }
 
-    void send(CommandWords command) {
+    void send(RespCommand command) {
         ByteBuf out = Unpooled.buffer();
         command.writeTo(out);
         send(out);

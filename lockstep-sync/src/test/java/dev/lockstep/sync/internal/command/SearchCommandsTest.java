@@ -19,7 +19,8 @@ class SearchCommandsTest {
         "_FT.SYNUPDATE i g a b, FT.SYNUPDATE"
     })
     void theseChangeNoKey(String sent, String called) {
-        assertThat(SearchCommands.called(CommandWords.of(sent.split(" ")))).isEqualTo(called);
+        assertThat(SearchCommands.clientCommandName(RespCommand.of(sent.split(" "))))
+                .isEqualTo(called);
     }
 
     @ParameterizedTest
@@ -34,6 +35,7 @@ class SearchCommandsTest {
                 "FLUSHALL"
             })
     void theseMay(String sent) {
-        assertThat(SearchCommands.called(CommandWords.of(sent.split(" ")))).isNull();
+        assertThat(SearchCommands.clientCommandName(RespCommand.of(sent.split(" "))))
+                .isNull();
     }
 }

@@ -14,7 +14,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class SlotCommandTest {
 
     private static SlotCommand command(String text) {
-        return ((Effect.OneSlot) EffectDecision.of(words(text), 0, new TargetShape(false, 16), 0)).command();
+        return ((CommandEffect.SingleSlot) EffectDecision.of(words(text), 0, new TargetCapabilities(false, 16), 0))
+                .command();
     }
 
     @ParameterizedTest
@@ -29,8 +30,8 @@ class SlotCommandTest {
             """)
     void a_grace_makes_what_expires_expire_later(String sent, String later) {
         SlotCommand command = command(sent);
-        assertThat(CommandExpiry.of(command.command(), command.words())).hasValue(7000);
-        assertThat(text(command.withGrace(500).words())).isEqualTo(later);
+        assertThat(CommandExpiry.expireAtMillis(command.type(), command.args())).hasValue(7000);
+        assertThat(text(command.withDelayedExpiry(500).args())).isEqualTo(later);
     }
 
     @ParameterizedTest
@@ -48,14 +49,14 @@ class SlotCommandTest {
             })
     void a_grace_leaves_alone_what_does_not_expire(String sent) {
         SlotCommand command = command(sent);
-        assertThat(CommandExpiry.of(command.command(), command.words())).isEmpty();
-        assertThat(command.withGrace(500)).isSameAs(command);
+        assertThat(CommandExpiry.expireAtMillis(command.type(), command.args())).isEmpty();
+        assertThat(command.withDelayedExpiry(500)).isSameAs(command);
     }
 
     @Test
     void a_grace_never_overflows() {
         SlotCommand last = command("PEXPIREAT k " + Long.MAX_VALUE);
-        assertThat(last.withGrace(1)).isSameAs(last);
+        assertThat(last.withDelayedExpiry(1)).isSameAs(last);
     }
 
     @ParameterizedTest
@@ -77,10 +78,10 @@ class SlotCommandTest {
                 "PFADD k a"
             })
     void zero_tells_that_nothing_was_hit(String sent) {
-        ExpectedReply reply = command(sent).reply();
-        assertThat(reply.allows(0)).isFalse();
-        assertThat(reply.allows(-1)).isFalse();
-        assertThat(reply.allows(1)).isTrue();
+        ExpectedReply reply = command(sent).expectedReply();
+        assertThat(reply.allowsInteger(0)).isFalse();
+        assertThat(reply.allowsInteger(-1)).isFalse();
+        assertThat(reply.allowsInteger(1)).isTrue();
         assertThat(reply.allowsNull()).isFalse();
     }
 
@@ -95,9 +96,9 @@ class SlotCommandTest {
                 "XADD k NOMKSTREAM 1-1 a b"
             })
     void null_tells_that_nothing_was_hit(String sent) {
-        ExpectedReply reply = command(sent).reply();
+        ExpectedReply reply = command(sent).expectedReply();
         assertThat(reply.allowsNull()).isFalse();
-        assertThat(reply.allows(0)).isTrue();
+        assertThat(reply.allowsInteger(0)).isTrue();
         assertThat(reply.allowsArray(0, 0)).isFalse();
         assertThat(reply.allowsArray(2, 0)).isTrue();
     }
@@ -106,24 +107,24 @@ class SlotCommandTest {
     @ValueSource(
             strings = {"DEL k", "UNLINK k", "GETDEL k", "HDEL k f", "DECR k", "SUNIONSTORE d a", "XCLAIM k g c 0 1-1"})
     void of_others_any_answer_will_do(String sent) {
-        ExpectedReply reply = command(sent).reply();
-        assertThat(reply.allows(0)).isTrue();
+        ExpectedReply reply = command(sent).expectedReply();
+        assertThat(reply.allowsInteger(0)).isTrue();
         assertThat(reply.allowsNull()).isTrue();
         assertThat(reply.allowsArray(0, 0)).isTrue();
     }
 
     @Test
     void every_field_has_to_be_hit_by_an_expiry_and_one_by_a_persist() {
-        ExpectedReply expiry = command("HPEXPIREAT k 7 FIELDS 2 f g").reply();
+        ExpectedReply expiry = command("HPEXPIREAT k 7 FIELDS 2 f g").expectedReply();
         assertThat(expiry.allowsArray(2, 2)).isTrue();
         assertThat(expiry.allowsArray(2, 1)).isFalse();
         assertThat(expiry.allowsArray(0, 0)).isFalse();
-        ExpectedReply some = command("HPEXPIREAT k 7 GT FIELDS 2 f g").reply();
+        ExpectedReply some = command("HPEXPIREAT k 7 GT FIELDS 2 f g").expectedReply();
         assertThat(some.allowsArray(2, 1))
                 .as("a condition holds for each field by itself")
                 .isTrue();
         assertThat(some.allowsArray(2, 0)).isFalse();
-        ExpectedReply persist = command("HPERSIST k FIELDS 2 f g").reply();
+        ExpectedReply persist = command("HPERSIST k FIELDS 2 f g").expectedReply();
         assertThat(persist.allowsArray(2, 1)).isTrue();
         assertThat(persist.allowsArray(2, 0)).isFalse();
     }
@@ -142,7 +143,7 @@ class SlotCommandTest {
             """)
     void which_keys_it_changes(String sent, String keys) {
         SlotCommand command = command(sent);
-        assertThat(at(command.words(), command.command().written(command.words())))
+        assertThat(at(command.args(), command.type().writtenKeyIndexes(command.args())))
                 .isEqualTo(keys);
     }
 }

@@ -14,7 +14,7 @@ final class StreamTap implements AutoCloseable {
     StreamTap(int port) {
         socket = new RespSocket(port);
         socket.ok("REPLCONF", "capa", "psync2");
-        socket.send(CommandWords.of("PSYNC", "?", "-1"));
+        socket.send(RespCommand.of("PSYNC", "?", "-1"));
         String[] answer = socket.line().split(" ", -1);
         if (!answer[0].equals("+FULLRESYNC")) {
             throw new AssertionError("Expected a full copy, got " + String.join(" ", answer));
@@ -26,16 +26,16 @@ final class StreamTap implements AutoCloseable {
         socket.bytes(Integer.parseInt(length.substring(1)));
         offset = Long.parseLong(answer[2]);
         receivedAtOffset = socket.received();
-        socket.send(CommandWords.of("REPLCONF", "ACK", answer[2]));
+        socket.send(RespCommand.of("REPLCONF", "ACK", answer[2]));
     }
 
     /** Every command up to an offset of the source. */
-    List<CommandWords> upTo(long end) {
-        List<CommandWords> commands = new ArrayList<>();
+    List<RespCommand> upTo(long end) {
+        List<RespCommand> commands = new ArrayList<>();
         while (offset + socket.received() - receivedAtOffset < end) {
             List<?> words = (List<?>) Objects.requireNonNull(socket.receive());
             commands.add(
-                    CommandWords.of(words.stream().map(word -> (byte[]) word).toArray(byte[][]::new)));
+                    RespCommand.of(words.stream().map(word -> (byte[]) word).toArray(byte[][]::new)));
         }
         return commands;
     }

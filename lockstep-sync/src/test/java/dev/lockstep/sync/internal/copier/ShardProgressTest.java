@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncProgress;
-import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -35,38 +35,38 @@ class ShardProgressTest {
 
     @Test
     void aDelayIsShownOnlyWhileTheCopyCatchesUpAndNothingStallsIt() {
-        progress.phase(ShardRecord.Phase.CATCH_UP);
-        assertThat(progress.now(0, phase -> "", "too slow"))
+        progress.setPhase(ShardRecord.Phase.CATCH_UP);
+        assertThat(progress.toLane(0, phase -> "", "too slow"))
                 .returns("too slow", SyncProgress.Lane::trouble)
                 .returns(false, SyncProgress.Lane::isHindered);
-        assertThat(progress.now(0, phase -> "no stream", "too slow"))
+        assertThat(progress.toLane(0, phase -> "no stream", "too slow"))
                 .returns("no stream", SyncProgress.Lane::trouble)
                 .returns(true, SyncProgress.Lane::isHindered);
-        progress.phase(ShardRecord.Phase.LIVE);
-        assertThat(progress.now(0, phase -> "", "too slow").trouble()).isEmpty();
+        progress.setPhase(ShardRecord.Phase.LIVE);
+        assertThat(progress.toLane(0, phase -> "", "too slow").trouble()).isEmpty();
     }
 
     @Test
     void whatWaitedInTheStreamBeforeAFullCopyIsNoLagAfterIt() {
-        progress.stream(900, 900, 1_000, 1);
+        progress.onStreamProgress(900, 900, 1_000, 1);
         nanos += 60_000_000_000L;
-        progress.phase(ShardRecord.Phase.COPY);
-        progress.phase(ShardRecord.Phase.CATCH_UP);
-        assertThat(progress.stream(10, 10, 20, 1)).isZero();
+        progress.setPhase(ShardRecord.Phase.COPY);
+        progress.setPhase(ShardRecord.Phase.CATCH_UP);
+        assertThat(progress.onStreamProgress(10, 10, 20, 1)).isZero();
     }
 
     @Test
     void aListenerHearsOfChanges() {
-        progress.phase(ShardRecord.Phase.COPY);
-        progress.phase(ShardRecord.Phase.COPY);
-        progress.setback("no connection");
-        progress.setback("no connection");
-        progress.phase(ShardRecord.Phase.CATCH_UP);
-        progress.stream(10, 10, 20, 1);
-        progress.setback("no connection");
-        progress.phase(ShardRecord.Phase.BEHIND);
-        progress.phase(ShardRecord.Phase.LIVE);
-        progress.ended(new OperatorNeededException("it cannot go on"));
+        progress.setPhase(ShardRecord.Phase.COPY);
+        progress.setPhase(ShardRecord.Phase.COPY);
+        progress.onTransientFailure("no connection");
+        progress.onTransientFailure("no connection");
+        progress.setPhase(ShardRecord.Phase.CATCH_UP);
+        progress.onStreamProgress(10, 10, 20, 1);
+        progress.onTransientFailure("no connection");
+        progress.setPhase(ShardRecord.Phase.BEHIND);
+        progress.setPhase(ShardRecord.Phase.LIVE);
+        progress.onFatalFailure(new OperatorNeededException("it cannot go on"));
 
         assertThat(events)
                 .containsExactly(
@@ -80,40 +80,40 @@ class ShardProgressTest {
 
     @Test
     void theLagIsHowLongTheOldestWaits() {
-        progress.stream(0, 0, 100, 0);
+        progress.onStreamProgress(0, 0, 100, 0);
         nanos = 2_000_000_000L;
-        progress.stream(50, 50, 200, 1);
-        assertThat(progress.now().lagMillis()).isEqualTo(2_000);
-        progress.stream(100, 100, 200, 1);
-        assertThat(progress.now().lagMillis()).as("of what came later").isZero();
+        progress.onStreamProgress(50, 50, 200, 1);
+        assertThat(progress.toLane().lagMillis()).isEqualTo(2_000);
+        progress.onStreamProgress(100, 100, 200, 1);
+        assertThat(progress.toLane().lagMillis()).as("of what came later").isZero();
         nanos = 3_000_000_000L;
-        progress.stream(150, 150, 200, 2);
-        assertThat(progress.now().lagMillis()).isEqualTo(1_000);
-        progress.stream(200, 200, 200, 3);
-        assertThat(progress.now().lagMillis()).isZero();
+        progress.onStreamProgress(150, 150, 200, 2);
+        assertThat(progress.toLane().lagMillis()).isEqualTo(1_000);
+        progress.onStreamProgress(200, 200, 200, 3);
+        assertThat(progress.toLane().lagMillis()).isZero();
     }
 
     @Test
     void theLagGrowsWhileTheCopyWaitsForTheTarget() {
-        progress.phase(ShardRecord.Phase.LIVE);
-        progress.stream(0, 0, 100, 0);
+        progress.setPhase(ShardRecord.Phase.LIVE);
+        progress.onStreamProgress(0, 0, 100, 0);
         nanos = 60_000_000_000L;
-        assertThat(progress.now().lagMillis()).isEqualTo(60_000);
+        assertThat(progress.toLane().lagMillis()).isEqualTo(60_000);
 
-        progress.stream(100, 100, 100, 1);
+        progress.onStreamProgress(100, 100, 100, 1);
         nanos += 60_000_000_000L;
-        assertThat(progress.now().lagMillis()).as("while the source is idle").isZero();
-        progress.sourceHasWritten(150);
-        assertThat(progress.now(150, phase -> "", ""))
+        assertThat(progress.toLane().lagMillis()).as("while the source is idle").isZero();
+        progress.onSourceOffset(150);
+        assertThat(progress.toLane(150, phase -> "", ""))
                 .returns(150L, SyncProgress.Lane::written)
                 .returns(0L, SyncProgress.Lane::lagMillis);
-        assertThat(progress.now().written())
+        assertThat(progress.toLane().written())
                 .as("for a reader that has not seen that offset")
                 .isEqualTo(100);
         nanos += 5_000_000_000L;
-        assertThat(progress.now().lagMillis()).as("since it has written").isEqualTo(5_000);
-        progress.stream(100, 100, 100, 1);
-        assertThat(progress.now().lagMillis())
+        assertThat(progress.toLane().lagMillis()).as("since it has written").isEqualTo(5_000);
+        progress.onStreamProgress(100, 100, 100, 1);
+        assertThat(progress.toLane().lagMillis())
                 .as("while that write does not arrive")
                 .isEqualTo(5_000);
     }

@@ -6,7 +6,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Baseline;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
-import dev.lockstep.sync.internal.copy.SourcePause.PausedAt;
+import dev.lockstep.sync.internal.copy.SourcePause.PrimaryPosition;
 import dev.lockstep.topology.NodeAddress;
 import java.time.Duration;
 import java.util.List;
@@ -18,8 +18,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class CutOverDecisionTest {
 
-    private static final List<PausedAt> PAUSED =
-            List.of(new PausedAt("one", new NodeAddress("127.0.0.1", 7001), "history", 100));
+    private static final List<PrimaryPosition> PAUSED =
+            List.of(new PrimaryPosition("one", new NodeAddress("127.0.0.1", 7001), "history", 100));
 
     /** The next step, or the message with which the cut-over is called off. */
     private static String outcome(Supplier<Step> decision) {
@@ -42,7 +42,7 @@ class CutOverDecisionTest {
         "PAUSE, 3, true,  a flush, The comparison began 3 times",
     })
     void afterAnEarlyComparison(
-            WriteStop stop, int attempt, boolean mayBeEqual, @Nullable String lostTrack, String outcome) {
+            WriteStopMode stop, int attempt, boolean mayBeEqual, @Nullable String lostTrack, String outcome) {
         assertThat(outcome(() -> CutOverDecision.afterEarlyComparison(stop, attempt, mayBeEqual, lostTrack)))
                 .startsWith(outcome);
     }
@@ -71,7 +71,7 @@ class CutOverDecisionTest {
     void theTargetLacksNothingOnlyIfEachShardIsLiveAtItsOffset(
             String shard, SyncProgress.Phase phase, long applied, @Nullable String lacking) {
         SyncProgress.Lane progress = new SyncProgress.Lane(shard, phase, 0, 0, 0, applied, applied, 0, 0, "");
-        assertThat(CutOverDecision.lacking(PAUSED, List.of(progress))).isEqualTo(lacking);
+        assertThat(CutOverDecision.describeBacklog(PAUSED, List.of(progress))).isEqualTo(lacking);
     }
 
     @ParameterizedTest
@@ -115,7 +115,7 @@ class CutOverDecisionTest {
         "false, true,  true,  AWAIT_STOP",
     })
     void afterTheComparisonInAQuiet(boolean equal, boolean quiet, boolean hindered, Step next) {
-        assertThat(CutOverDecision.afterComparisonInQuiet(equal, quiet, hindered))
+        assertThat(CutOverDecision.afterUnpausedComparison(equal, quiet, hindered))
                 .isEqualTo(next);
     }
 
@@ -129,7 +129,11 @@ class CutOverDecisionTest {
         "PAUSE,   ,     ,    true,  The target was lost for a moment",
     })
     void afterTheEndOfTheCopy(
-            WriteStop stop, @Nullable String lacking, @Nullable String writtenTo, boolean hindered, String outcome) {
+            WriteStopMode stop,
+            @Nullable String lacking,
+            @Nullable String writtenTo,
+            boolean hindered,
+            String outcome) {
         assertThat(outcome(() -> CutOverDecision.afterEndOfCopy(stop, lacking, writtenTo, hindered)))
                 .startsWith(outcome);
     }

@@ -38,7 +38,7 @@ class RestingKeysIT {
                     new CopyOptions(),
                     () -> Math.min(System.nanoTime(), stoppedAt.get()),
                     System::currentTimeMillis)) {
-                assertThat(copy.awaitInStep(BOUND)).isTrue();
+                assertThat(copy.awaitInSync(BOUND)).isTrue();
                 stoppedAt.set(System.nanoTime());
                 KeywiseCopier copier = (KeywiseCopier) copy.copier();
                 assertThat(copier.seesAllChanges()).isTrue();
@@ -56,7 +56,7 @@ class RestingKeysIT {
                 } while (length.equals(target.primary().command("STRLEN", "large")));
                 assertThat(copier.progress().get(0).lagBytes()).isPositive();
 
-                copier.whenInStep().get(BOUND.toSeconds(), TimeUnit.SECONDS);
+                copier.requestUrgentCatchUp().get(BOUND.toSeconds(), TimeUnit.SECONDS);
                 assertThat(target.primary().command("STRLEN", "large")).isEqualTo(length);
                 assertThat(from.calls("scan")).isEqualTo(scans);
                 stoppedAt.set(Long.MAX_VALUE);

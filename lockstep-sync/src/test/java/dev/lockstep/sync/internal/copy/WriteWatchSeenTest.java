@@ -10,10 +10,11 @@ class WriteWatchSeenTest {
 
     @Test
     void theDescriptionWarnsOnlyIfTheLastReadingFailed() {
-        Quiet.State quiet = new Quiet(0, Duration.ofSeconds(1)).state();
+        QuietPeriodTracker.State quiet = new QuietPeriodTracker(0, Duration.ofSeconds(1)).state();
 
-        assertThat(new WriteWatch.Seen(quiet, List.of(), null, null).describe()).isEqualTo(quiet.describe());
-        assertThat(new WriteWatch.Seen(quiet, List.of(), null, "no answer").describe())
+        assertThat(new SourceWriteMonitor.Activity(quiet, List.of(), null, null).describe())
+                .isEqualTo(quiet.describe());
+        assertThat(new SourceWriteMonitor.Activity(quiet, List.of(), null, "no answer").describe())
                 .contains("The last count of its writes failed: no answer");
     }
 }

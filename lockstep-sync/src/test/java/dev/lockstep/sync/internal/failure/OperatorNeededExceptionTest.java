@@ -10,11 +10,11 @@ class OperatorNeededExceptionTest {
 
     @Test
     void aLossOfDataIsAFlagAndNoCause() {
-        SyncException loss = new SourceLostDataException("lost").forUser();
+        SyncException loss = new SourceLostDataException("lost").toApiException();
         assertThat(loss).hasMessage("lost").hasNoCause();
         assertThat(loss.sourceLostData()).isTrue();
         assertThat(new SyncException("lost", loss).sourceLostData()).isTrue();
-        assertThat(new OperatorNeededException("other").forUser().sourceLostData())
+        assertThat(new OperatorNeededException("other").toApiException().sourceLostData())
                 .isFalse();
     }
 }

@@ -30,9 +30,9 @@ class DataFileTest {
         Path path = Files.write(folder.resolve("a.aof"), BYTES);
         try (DataFile file = DataFile.open(path)) {
             file.startHash();
-            file.bytes(0, 4);
-            file.bytes(2, 4);
-            file.bytes(8, 2);
+            file.readBytes(0, 4);
+            file.readBytes(2, 4);
+            file.readBytes(8, 2);
             Files.writeString(path, "xxxxxx", StandardOpenOption.WRITE);
 
             assertThat(file.sha256()).isEqualTo(SHA_256);
@@ -43,15 +43,15 @@ class DataFileTest {
     @Test
     void thePackedFormStandsInForAFileThatIsGone() throws Exception {
         Path path = folder.resolve("a.aof");
-        assertThatThrownBy(() -> DataFile.stream(path))
+        assertThatThrownBy(() -> DataFile.openStream(path))
                 .isInstanceOf(NoSuchFileException.class)
                 .hasMessageEndingWith("a.aof");
-        try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(DataFile.packed(path)))) {
+        try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(DataFile.compressedPath(path)))) {
             out.write(BYTES);
         }
 
-        try (InputStream stream = DataFile.stream(path);
-                DataFile file = DataFile.openOrPacked(path)) {
+        try (InputStream stream = DataFile.openStream(path);
+                DataFile file = DataFile.openOrCompressed(path)) {
             assertThat(stream).hasBinaryContent(BYTES);
             assertThat(file.sha256()).isEqualTo(SHA_256);
         }
@@ -59,12 +59,13 @@ class DataFileTest {
 
     @Test
     void aWordMayBeLongerThanTheDefaultOfServers() throws Exception {
-        Path path = Files.writeString(folder.resolve("a.aof"), "*1\r\n$" + (CommandStream.MAX_BULK + 1) + "\r\nbegun");
+        Path path = Files.writeString(
+                folder.resolve("a.aof"), "*1\r\n$" + (CommandStream.MAX_BULK_BYTES + 1) + "\r\nbegun");
         try (DataFile file = DataFile.open(path)) {
             CommandStream commands = file.commands(0, Long.MAX_VALUE);
 
             assertThat(commands.next(0)).isNull();
-            assertThat(commands.isWithinUnit()).isTrue();
+            assertThat(commands.hasPartialUnit()).isTrue();
         }
     }
 }

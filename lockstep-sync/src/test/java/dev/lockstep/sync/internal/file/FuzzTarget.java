@@ -60,10 +60,10 @@ public record FuzzTarget(Callable<List<byte[]>> seeds, Reader reader) {
     }
 
     /** Searches a file for damage, as verify and a load do. The caller closes the result. */
-    public static SoundData read(Path file, byte[] bytes) throws IOException, InterruptedException {
-        SoundData data = new SoundData(ServerFiles.ofFile(Files.write(file, bytes)));
+    public static VerifiedServerData read(Path file, byte[] bytes) throws IOException, InterruptedException {
+        VerifiedServerData data = new VerifiedServerData(ServerFiles.ofFile(Files.write(file, bytes)));
         try {
-            data.read(more -> {});
+            data.verify(more -> {});
         } catch (OperatorNeededException e) {
             data.close();
             throw e;

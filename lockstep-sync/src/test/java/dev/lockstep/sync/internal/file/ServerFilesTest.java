@@ -35,24 +35,24 @@ class ServerFilesTest {
     @TempDir
     private Path folder;
 
-    private SoundData read(String name, String bytes) throws Exception {
+    private VerifiedServerData read(String name, String bytes) throws Exception {
         return FuzzTarget.read(folder.resolve(name), bytes.getBytes(StandardCharsets.ISO_8859_1));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"dump.rdb", "dump.rdb.2026-12-29", "monday", "appendonly.aof"})
     void theMarkOfATransferIsNoDamage(String name) throws Exception {
-        try (SoundData data = read(name, SNAPSHOT + MARK)) {
+        try (VerifiedServerData data = read(name, SNAPSHOT + MARK)) {
             assertThat(data.damage()).isNull();
             assertThat(data.warnings()).isEmpty();
-            assertThat(data.keys()).isEqualTo(1);
+            assertThat(data.keyCount()).isEqualTo(1);
         }
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"+2\r\n$4\r\nINCR\r\n$1\r\nn\r\n", MARK + "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n"})
     void commandsAfterASnapshotAreNeverTakenForAMark(String rest) throws Exception {
-        try (SoundData data = read("monday", SNAPSHOT + rest)) {
+        try (VerifiedServerData data = read("monday", SNAPSHOT + rest)) {
             assertThat(data.damage()).asString().contains("beyond byte " + SNAPSHOT.length());
         }
     }
@@ -85,7 +85,7 @@ class ServerFilesTest {
         assertThat(missing()).singleElement().asString().contains("10.0.0.1:7000 with 200 slots", id(0) + ".rdb");
 
         List<String> warnings = new ArrayList<>();
-        assertThat(new FileSearch(warnings::add, warnings::add).at(folder))
+        assertThat(new FileSearch(warnings::add, warnings::add).find(folder))
                 .as("a load goes on")
                 .hasSize(2);
         assertThat(warnings).isEqualTo(missing());
@@ -102,7 +102,7 @@ class ServerFilesTest {
 
     private List<String> missing() {
         List<String> missing = new ArrayList<>();
-        new FileSearch(warning -> {}, missing::add).at(folder);
+        new FileSearch(warning -> {}, missing::add).find(folder);
         return missing;
     }
 }

@@ -72,13 +72,14 @@ class GlobTest {
     @Test
     void checkpointsAreNeverLookedAt() {
         KeyFilter all = new KeyFilter(List.of(), List.of());
-        assertThat(all.takes(bytes("lockstep:ck:{06S}"))).isFalse();
-        assertThat(all.takes(bytes("lockstep:ck"))).isTrue();
+        assertThat(all.selectsUserKey(bytes("lockstep:ck:{06S}"))).isFalse();
+        assertThat(all.selectsUserKey(bytes("lockstep:ck"))).isTrue();
         KeyFilter some = new KeyFilter(List.of(new Glob("a*"), new Glob("b*")), List.of(new Glob("*x")));
-        assertThat(some.takes(bytes("b1"))).isTrue();
-        assertThat(some.takes(bytes("c1"))).isFalse();
-        assertThat(some.takes(bytes("ax"))).isFalse();
-        assertThat(some.match()).isNull();
-        assertThat(new KeyFilter(List.of(new Glob("a*")), List.of()).match()).isEqualTo(bytes("a*"));
+        assertThat(some.selectsUserKey(bytes("b1"))).isTrue();
+        assertThat(some.selectsUserKey(bytes("c1"))).isFalse();
+        assertThat(some.selectsUserKey(bytes("ax"))).isFalse();
+        assertThat(some.scanPattern()).isNull();
+        assertThat(new KeyFilter(List.of(new Glob("a*")), List.of()).scanPattern())
+                .isEqualTo(bytes("a*"));
     }
 }

@@ -19,8 +19,8 @@ class KeyTextTest {
     @Test
     void aMessageHasNoMoreThanTheBeginningOfAKey() {
         byte[] key = "é".repeat(80).getBytes(StandardCharsets.UTF_8);
-        assertThat(KeyText.brief(key, 0, 100)).isEqualTo("é".repeat(50));
-        assertThat(KeyText.brief(key, 2, 102)).isEqualTo("é".repeat(50) + "… (102 bytes)");
-        assertThat(KeyText.brief(new byte[200], 0, 200)).hasSize(400 + "… (200 bytes)".length());
+        assertThat(KeyText.abbreviate(key, 0, 100)).isEqualTo("é".repeat(50));
+        assertThat(KeyText.abbreviate(key, 2, 102)).isEqualTo("é".repeat(50) + "… (102 bytes)");
+        assertThat(KeyText.abbreviate(new byte[200], 0, 200)).hasSize(400 + "… (200 bytes)".length());
     }
 }

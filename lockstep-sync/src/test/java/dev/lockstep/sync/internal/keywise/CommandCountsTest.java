@@ -23,17 +23,20 @@ class CommandCountsTest {
     @Test
     void eachFeedHasItsOwnSilences() {
         CommandCounts after = counts(2, "flushdb", "pfcount", "xadd", "function|list");
-        assertThat(after.since(counts(1), ChangeDetection.Kind.TRACKING)).isEmpty();
-        assertThat(after.since(counts(1), ChangeDetection.Kind.EVENTS))
+        assertThat(after.unreportedChangesSince(counts(1), ChangeDetection.Kind.TRACKING))
+                .isEmpty();
+        assertThat(after.unreportedChangesSince(counts(1), ChangeDetection.Kind.EVENTS))
                 .containsOnly(Unreported.FLUSH, Unreported.HYPERLOGLOGS);
-        assertThat(counts(2, "xgroup|setid", "function|load").since(counts(1), ChangeDetection.Kind.TRACKING))
+        assertThat(counts(2, "xgroup|setid", "function|load")
+                        .unreportedChangesSince(counts(1), ChangeDetection.Kind.TRACKING))
                 .containsOnly(Unreported.STREAMS, Unreported.FUNCTIONS);
-        assertThat(counts(2, "swapdb").since(counts(1, "swapdb"), ChangeDetection.Kind.TRACKING))
+        assertThat(counts(2, "swapdb").unreportedChangesSince(counts(1, "swapdb"), ChangeDetection.Kind.TRACKING))
                 .isEmpty();
     }
 
     @Test
     void countersThatWereResetHideAnything() {
-        assertThat(counts(1).since(counts(9), ChangeDetection.Kind.TRACKING)).containsOnly(Unreported.EVERYTHING);
+        assertThat(counts(1).unreportedChangesSince(counts(9), ChangeDetection.Kind.TRACKING))
+                .containsOnly(Unreported.EVERYTHING);
     }
 }

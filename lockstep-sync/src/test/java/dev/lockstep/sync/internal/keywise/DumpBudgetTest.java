@@ -21,7 +21,7 @@ class DumpBudgetTest {
         for (long now = 0; now < end; now += turnMillis * MILLI) {
             DumpBudget.Allowance allowance = budget.allowance(now);
             while (allowance.admits("1", bytes)) {
-                budget.pay("1", micros * 1_000, now);
+                budget.charge("1", micros * 1_000, now);
                 work += micros * 1_000;
             }
         }
@@ -30,7 +30,7 @@ class DumpBudgetTest {
 
     @Test
     void eachPrimaryHasItsOwnAndNoKeyOvertakesAnother() {
-        budget.pay("1", 1_000 * MILLI, 0);
+        budget.charge("1", 1_000 * MILLI, 0);
         DumpBudget.Allowance allowance = budget.allowance(0);
         assertThat(allowance.admits("1", 1)).isFalse();
         assertThat(allowance.admits("2", 500_000_000)).isTrue();

@@ -2,9 +2,9 @@ package dev.lockstep.sync.internal.load;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -25,13 +25,12 @@ class OfflineCheckTest {
 
     private String refusal(String... lines) throws Exception {
         ByteBuf bytes = Unpooled.buffer();
-        Arrays.stream(lines)
-                .forEach(line -> CommandWords.of(line.split(" ", -1)).writeTo(bytes));
+        Arrays.stream(lines).forEach(line -> RespCommand.of(line.split(" ", -1)).writeTo(bytes));
         Path file = Files.write(folder.resolve("a.aof"), ByteBufUtil.getBytes(bytes));
-        try (SoundData data = new SoundData(
+        try (VerifiedServerData data = new VerifiedServerData(
                 new ServerFiles(file, List.of(new ServerFiles.Part(file, ServerFiles.Part.WHOLE, null)), null))) {
-            data.read(read -> {});
-            return new OfflineCheck(warnings::add).refusal(data, read -> {});
+            data.verify(read -> {});
+            return new OfflineCheck(warnings::add).findLoadError(data, read -> {});
         }
     }
 

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
 
 /** Opens {@link OfflineCheck} to the fuzzers of other packages. */
 public final class OfflineChecks {
@@ -8,7 +8,7 @@ public final class OfflineChecks {
     private OfflineChecks() {}
 
     /** Null if a load would take the data. */
-    public static String refusal(SoundData data) throws InterruptedException {
-        return new OfflineCheck(warning -> {}).refusal(data, bytes -> {});
+    public static String refusal(VerifiedServerData data) throws InterruptedException {
+        return new OfflineCheck(warning -> {}).findLoadError(data, bytes -> {});
     }
 }

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.preflight;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.Preflight.Finding;
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -22,7 +22,7 @@ class HotKeyCheckTest {
     void theCheckIsUncheckedIfNothingTellsWhichKeysChange() throws Exception {
         ChangeDetection none = new ChangeDetection(ChangeDetection.Kind.NONE, false, "no tracking and no events");
 
-        assertThat(HotKeyCheck.run(null, List.of(), none, Selection.ALL))
+        assertThat(HotKeyCheck.run(null, List.of(), none, KeySelection.ALL))
                 .singleElement()
                 .matches(Finding::unchecked);
     }

@@ -17,9 +17,10 @@ class KeywiseChecksTest {
     void warnsWhereverReadsChangeWhatTheSourceEvicts(String version, int warnings) {
         InfoText info =
                 new InfoText("redis_version:" + version + "\r\nmaxmemory:1000\r\nmaxmemory_policy:allkeys-lru\r\n");
-        ServerFacts.Rights all = new ServerFacts.Rights(null, false, List.of(), List.of(), List.of());
+        ServerFacts.Permissions all = new ServerFacts.Permissions(null, false, List.of(), List.of(), List.of());
 
-        assertThat(KeywiseChecks.of(new ServerFacts(NodeAddress.parse("a:1"), info, Map.of(), null, null, 0, 0, all)))
+        assertThat(KeywiseChecks.check(
+                        new ServerFacts(NodeAddress.parse("a:1"), info, Map.of(), null, null, 0, 0, all)))
                 .hasSize(warnings)
                 .allMatch(finding -> finding.seen().contains("counts as a use"));
     }

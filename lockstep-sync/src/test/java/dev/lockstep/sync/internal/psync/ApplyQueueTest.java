@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.sync.internal.apply.TargetCommand;
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ExpectedReply;
+import dev.lockstep.sync.internal.command.RespCommand;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -36,13 +36,13 @@ class ApplyQueueTest {
         void execute(ApplyQueue.Transaction transaction) {
             for (TargetCommand command : transaction.commands()) {
                 data.computeIfAbsent(transaction.slot(), slot -> new ArrayList<>())
-                        .add(command.words().text(1));
+                        .add(command.args().text(1));
             }
         }
 
         void commit(ApplyQueue.Transaction transaction) {
             execute(transaction);
-            checkpoints.put(transaction.slot(), transaction.end());
+            checkpoints.put(transaction.slot(), transaction.endOffset());
         }
     }
 
@@ -59,7 +59,7 @@ class ApplyQueueTest {
                     int slot = random.nextInt(SLOTS);
                     String command = i + "." + part;
                     unit.computeIfAbsent(slot, s -> new ArrayList<>())
-                            .add(new TargetCommand(0, CommandWords.of("DO", command), ExpectedReply.ANY));
+                            .add(new TargetCommand(0, RespCommand.of("DO", command), ExpectedReply.ANY));
                     source.expected
                             .computeIfAbsent(slot, s -> new ArrayList<>())
                             .add(command);
@@ -88,7 +88,7 @@ class ApplyQueueTest {
     /** One life of an applier. Returns the frontier that it had written down when it ended, which may be an old one. */
     private static long live(Random random, Source source, Target target, long from, Flaw flaw) {
         var queue = new ApplyQueue<>(from, 1 + random.nextInt(4), slot -> slot % 2);
-        target.checkpoints.forEach(queue::holds);
+        target.checkpoints.forEach(queue::restoreCheckpoint);
         int next = 0;
         while (source.ends.get(next) <= from) {
             next++;
@@ -114,17 +114,17 @@ class ApplyQueueTest {
                     if (!underWay.isEmpty()) {
                         ApplyQueue.Transaction done = underWay.remove(random.nextInt(underWay.size()));
                         if (flaw == Flaw.SENDS_BEHIND_A_REFUSAL && random.nextInt(10) == 0) {
-                            queue.committed(done); // it was refused, and goes on as if it were not
+                            queue.onCommitted(done); // it was refused, and goes on as if it were not
                         } else if (flaw == Flaw.CHECKPOINT_APART && random.nextInt(10) == 0) {
                             target.execute(done);
                             return written; // died before the checkpoint
                         } else {
                             target.commit(done);
-                            queue.committed(done);
+                            queue.onCommitted(done);
                         }
                     }
-                    assertThat(queue.frontier()).isGreaterThanOrEqualTo(written);
-                    written = random.nextBoolean() ? queue.frontier() : written;
+                    assertThat(queue.appliedOffset()).isGreaterThanOrEqualTo(written);
+                    written = random.nextBoolean() ? queue.appliedOffset() : written;
                 }
                 default -> {
                     if (random.nextInt(10) == 0) {
@@ -139,7 +139,7 @@ class ApplyQueueTest {
                 }
             }
         }
-        return queue.frontier();
+        return queue.appliedOffset();
     }
 
     @Test
@@ -173,28 +173,28 @@ class ApplyQueueTest {
     @Test
     void aUnitIsNeverDivided() {
         var queue = new ApplyQueue<>(0, 2, slot -> slot % 2);
-        TargetCommand command = new TargetCommand(0, CommandWords.of("SET", "a", "b"), ExpectedReply.ANY);
+        TargetCommand command = new TargetCommand(0, RespCommand.of("SET", "a", "b"), ExpectedReply.ANY);
         queue.add(10, Map.of(3, List.of(command, command, command)));
         queue.add(20, Map.of(3, List.of(command)));
         ApplyQueue.Transaction first = queue.take(1, 1_000).get(0);
         assertThat(first.commands()).hasSize(3);
-        assertThat(first.end()).isEqualTo(10);
+        assertThat(first.endOffset()).isEqualTo(10);
         assertThat(queue.take(1, 1_000)).as("one under way at a time").isEmpty();
-        queue.committed(first);
+        queue.onCommitted(first);
         assertThat(queue.take(1, 1_000)).hasSize(1);
-        assertThat(queue.frontier()).isEqualTo(10);
+        assertThat(queue.appliedOffset()).isEqualTo(10);
     }
 
     @Test
     void whatChangesNothingMovesTheFrontierInItsTurn() {
         var queue = new ApplyQueue<>(0, 10, slot -> slot % 2);
         queue.add(5, Map.of());
-        assertThat(queue.frontier()).isEqualTo(5);
-        queue.add(10, Map.of(1, List.of(new TargetCommand(0, CommandWords.of("DEL", "a"), ExpectedReply.ANY))));
+        assertThat(queue.appliedOffset()).isEqualTo(5);
+        queue.add(10, Map.of(1, List.of(new TargetCommand(0, RespCommand.of("DEL", "a"), ExpectedReply.ANY))));
         queue.add(15, Map.of());
-        assertThat(queue.frontier()).isEqualTo(5);
-        queue.committed(queue.take(1, 1_000).get(0));
-        assertThat(queue.frontier()).isEqualTo(15);
+        assertThat(queue.appliedOffset()).isEqualTo(5);
+        queue.onCommitted(queue.take(1, 1_000).get(0));
+        assertThat(queue.appliedOffset()).isEqualTo(15);
         assertThat(queue.isEmpty()).isTrue();
     }
 
@@ -202,22 +202,22 @@ class ApplyQueueTest {
     @Test
     void theFrontierNeverStandsWithinAUnit() {
         var queue = new ApplyQueue<>(0, 10, slot -> slot % 2);
-        queue.holds(3, 100);
+        queue.restoreCheckpoint(3, 100);
         queue.addStep(4, commands(3));
-        assertThat(queue.frontier()).isZero();
+        assertThat(queue.appliedOffset()).isZero();
         queue.addStep(5, commands(1));
         queue.addStep(7, commands(2));
         queue.add(9, Map.of());
         assertThat(queue.isEmpty(Set.of(1))).isFalse();
-        queue.committed(queue.take(1, 100).get(0));
+        queue.onCommitted(queue.take(1, 100).get(0));
         assertThat(queue.isEmpty(Set.of(1, 3))).isTrue();
-        assertThat(queue.frontier()).isZero();
-        queue.committed(queue.take(0, 100).get(0));
-        assertThat(queue.frontier()).isEqualTo(9);
+        assertThat(queue.appliedOffset()).isZero();
+        queue.onCommitted(queue.take(0, 100).get(0));
+        assertThat(queue.appliedOffset()).isEqualTo(9);
         assertThat(queue.isEmpty()).isTrue();
     }
 
     private static Map<Integer, List<TargetCommand>> commands(int slot) {
-        return Map.of(slot, List.of(new TargetCommand(0, CommandWords.of("DO", "it"), ExpectedReply.ANY)));
+        return Map.of(slot, List.of(new TargetCommand(0, RespCommand.of("DO", "it"), ExpectedReply.ANY)));
     }
 }

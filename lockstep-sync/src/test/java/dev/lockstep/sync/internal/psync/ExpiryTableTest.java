@@ -26,7 +26,7 @@ class ExpiryTableTest {
         table.put(0, key("a"), NOW + 1, NOW);
         table.put(0, key("a"), NOW + 2, NOW);
         table.put(0, key("graced"), NOW + 1, NOW);
-        table.put(0, key("graced"), ExpiryGrace.graced(NOW + 1), NOW);
+        table.put(0, key("graced"), ExpiryGrace.withGrace(NOW + 1), NOW);
 
         assertThat(table.remove(1, key("a"))).isEqualTo(ExpiryTable.UNKNOWN);
         assertThat(table.remove(0, key("a"))).isEqualTo(NOW + 2);

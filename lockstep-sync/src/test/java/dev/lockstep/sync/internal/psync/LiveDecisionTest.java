@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
 import dev.lockstep.sync.internal.psync.LiveDecision.Step;
-import dev.lockstep.sync.internal.server.Distance;
+import dev.lockstep.sync.internal.server.RoundTripTime;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -37,13 +37,13 @@ class LiveDecisionTest {
             boolean reached,
             Step step) {
         assertThat(LiveDecision.next(
-                        stage, new LiveDecision.Stream(arrives, lag, prompt, settled, trips(0, 0)), reached))
+                        stage, new LiveDecision.StreamStatus(arrives, lag, prompt, settled, trips(0, 0)), reached))
                 .as(name)
                 .isEqualTo(step);
     }
 
-    private static Trips trips(long source, long target) {
-        return new Trips(new Distance(source), new Distance(target));
+    private static Latencies trips(long source, long target) {
+        return new Latencies(new RoundTripTime(source), new RoundTripTime(target));
     }
 
     @ParameterizedTest
@@ -56,10 +56,11 @@ class LiveDecisionTest {
         "300, 300, 9400",
     })
     void theLagThatTheDistanceExplainsIsLive(long source, long target, long most) {
-        Trips trips = trips(source, target);
-        assertThat(LiveDecision.next(Stage.LIVE, new LiveDecision.Stream(true, most, false, true, trips), true))
+        Latencies trips = trips(source, target);
+        assertThat(LiveDecision.next(Stage.LIVE, new LiveDecision.StreamStatus(true, most, false, true, trips), true))
                 .isEqualTo(Step.STAY);
-        assertThat(LiveDecision.next(Stage.LIVE, new LiveDecision.Stream(true, most + 1, false, true, trips), true))
+        assertThat(LiveDecision.next(
+                        Stage.LIVE, new LiveDecision.StreamStatus(true, most + 1, false, true, trips), true))
                 .isEqualTo(Step.FALL_BEHIND);
     }
 
@@ -74,6 +75,6 @@ class LiveDecisionTest {
         "LIVE,      true,  false, true",
     })
     void aCopyIsLiveOnlyWithTrueTimesAndRepairedKeys(Stage stage, boolean noDoubt, boolean keepsUp, boolean live) {
-        assertThat(LiveDecision.goesLive(stage, noDoubt, keepsUp)).isEqualTo(live);
+        assertThat(LiveDecision.shouldGoLive(stage, noDoubt, keepsUp)).isEqualTo(live);
     }
 }

@@ -58,8 +58,8 @@ class MovedSlotDecisionTest {
     @ParameterizedTest
     @CsvSource({"1 7, TAKE_OVER", "1 [7-<-old], APPLY_AFTER_FORMER_HOLDER", "1, ORDER_UNKNOWN"})
     void aSlotThatNobodyHadNeedsNoFormerHolder(String mine, MovedSlotDecision decision) {
-        MovedSlotDecision.Views views =
-                new MovedSlotDecision.Views(view("new", mine, "old", "8"), Map.of(SLOT, Custody.NOBODY), Map.of());
+        MovedSlotDecision.Views views = new MovedSlotDecision.Views(
+                view("new", mine, "old", "8"), Map.of(SLOT, SlotCoverage.NO_HOLDER), Map.of());
 
         assertThat(MovedSlotDecision.of(views, SLOT)).isEqualTo(decision);
     }

@@ -40,7 +40,7 @@ class ShardNumbersTest {
     void withoutRecordsEachHasItsSlots() {
         ShardNumbers numbers =
                 ShardNumbers.of(List.of(shard("a", slots(0, 9)), shard("b", slots(10, 19))), List.of(), Member.ONLY);
-        assertThat(numbers.unknown()).isNull();
+        assertThat(numbers.mismatchReason()).isNull();
         assertThat(numbers.shards()).containsOnlyKeys(1, 2);
         assertThat(SlotRange.of(numbers.slots().get(2))).containsExactly(slots(10, 19));
     }
@@ -51,7 +51,7 @@ class ShardNumbersTest {
                 List.of(shard("a", slots(0, 3)), shard("b", slots(4, 19))),
                 List.of(record(2, OLD, slots(0, 9)), record(5, OLD, slots(10, 19))),
                 Member.ONLY);
-        assertThat(numbers.unknown()).isNull();
+        assertThat(numbers.mismatchReason()).isNull();
         assertThat(numbers.shards().get(2).name()).isEqualTo("a");
         assertThat(numbers.shards().get(5).name()).isEqualTo("b");
         assertThat(SlotRange.of(numbers.slots().get(2)))
@@ -65,7 +65,9 @@ class ShardNumbersTest {
                 List.of(withHistory("a", NEW, OLD, slots(10, 19)), shard("b", slots(0, 9))),
                 List.of(record(1, OLD, slots(0, 9)), record(2, "c".repeat(40), slots(10, 19))),
                 Member.ONLY);
-        assertThat(numbers.unknown()).as("shard b has nothing in common with 2").contains("10-19");
+        assertThat(numbers.mismatchReason())
+                .as("shard b has nothing in common with 2")
+                .contains("10-19");
         numbers = ShardNumbers.of(
                 List.of(withHistory("a", NEW, OLD, slots(10, 19)), shard("b", slots(0, 9))),
                 List.of(record(1, OLD, slots(0, 9))),
@@ -79,7 +81,7 @@ class ShardNumbersTest {
                 List.of(shard("new", slots(4, 9)), withHistory("a", OLD, NEW, slots(0, 3))),
                 List.of(record(1, OLD, slots(0, 9))),
                 Member.ONLY);
-        assertThat(numbers.unknown()).isNull();
+        assertThat(numbers.mismatchReason()).isNull();
         assertThat(numbers.shards().get(2).name()).isEqualTo("new");
         assertThat(numbers.slots().get(2).isEmpty()).isTrue();
         assertThat(numbers.slots().get(1).cardinality()).isEqualTo(10);
@@ -91,11 +93,11 @@ class ShardNumbersTest {
                 List.of(shard("a", slots(0, 19))),
                 List.of(record(1, OLD, slots(0, 9)), record(2, OLD, slots(10, 19))),
                 Member.ONLY);
-        assertThat(numbers.unknown()).contains("the source has forgotten the shard");
+        assertThat(numbers.mismatchReason()).contains("the source has forgotten the shard");
         assertThat(numbers.shards()).containsOnlyKeys(1);
         ShardNumbers without = ShardNumbers.of(
                 List.of(shard("a", slots(0, 19))), List.of(record(1, OLD, slots(0, 19)), record(2, OLD)), Member.ONLY);
-        assertThat(without.unknown()).as("all of it had been taken over").isNull();
+        assertThat(without.mismatchReason()).as("all of it had been taken over").isNull();
         assertThat(without.shards()).containsOnlyKeys(1);
     }
 
@@ -110,7 +112,7 @@ class ShardNumbersTest {
                 List.of(shard("a", slots(0, 8)), shard("b", slots(10, 19)), shard("c", slots(9, 9))),
                 both,
                 Member.ONLY);
-        assertThat(gone.unknown()).contains("slot 9");
+        assertThat(gone.mismatchReason()).contains("slot 9");
     }
 
     @Test
@@ -126,23 +128,24 @@ class ShardNumbersTest {
     @Test
     void aDealFollowsTheRecordsAndLeavesNoSlotOut() {
         List<Shard> shards = List.of(shard("a", slots(0, 9)), shard("b", slots(10, 19)), shard("c", slots(20, 29)));
-        assertThat(Shares.deal(2, shards, List.of()))
+        assertThat(SlotPartitioner.partition(2, shards, List.of()))
                 .containsExactly(List.of(slots(0, 9), slots(20, 16_383)), List.of(slots(10, 19)));
-        assertThat(Shares.deal(2, shards, List.of(record(2, OLD, slots(0, 9)), record(1, NEW, slots(10, 19)))))
+        assertThat(SlotPartitioner.partition(
+                        2, shards, List.of(record(2, OLD, slots(0, 9)), record(1, NEW, slots(10, 19)))))
                 .containsExactly(List.of(slots(10, 16_383)), List.of(slots(0, 9)));
-        assertThat(Shares.deal(4, shards, List.of()).get(3)).isEmpty();
+        assertThat(SlotPartitioner.partition(4, shards, List.of()).get(3)).isEmpty();
     }
 
     @Test
     void recordsPassToOtherHandsOnlyIfEachCoversItsWholeShard() {
         List<Shard> shards = List.of(shard("a", slots(0, 9)), shard("b", slots(10, 19)));
         ShardRecord first = record(1, OLD, slots(0, 9));
-        assertThat(Shares.coverWholeShards(List.of(first, record(2, NEW, slots(10, 19))), shards))
+        assertThat(SlotPartitioner.coverWholeShards(List.of(first, record(2, NEW, slots(10, 19))), shards))
                 .isTrue();
-        assertThat(Shares.coverWholeShards(
+        assertThat(SlotPartitioner.coverWholeShards(
                         List.of(record(1, OLD, slots(0, 10)), record(2, NEW, slots(11, 19))), shards))
                 .isFalse();
-        assertThat(Shares.coverWholeShards(
+        assertThat(SlotPartitioner.coverWholeShards(
                         List.of(first, record(2, NEW, slots(11, 19)), record(3, NEW, slots(10, 10))), shards))
                 .isFalse();
     }

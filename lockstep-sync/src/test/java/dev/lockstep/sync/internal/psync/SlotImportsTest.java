@@ -4,15 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.sync.internal.command.CommandText;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import java.util.BitSet;
 import org.junit.jupiter.api.Test;
 
 /** The events are in the forms of Valkey 9.1 and Redis 8.8. The key "b" is in slot 3300. */
-class SlotImportsTest implements SlotImports.Copy {
+class SlotImportsTest implements SlotImports.ImportCallbacks {
 
     private static final String ESTABLISH = "CLUSTER SYNCSLOTS ESTABLISH SOURCE id NAME job SLOTSRANGE 7 7 3300 3301";
 
@@ -23,9 +23,9 @@ class SlotImportsTest implements SlotImports.Copy {
     private long offset;
 
     @Override
-    public SlotImports.Outcome outcome(String name, Unit beginning) {
+    public SlotImports.Outcome awaitOutcome(String name, ReplicationUnit beginning) {
         assertThat(name).isEqualTo("job");
-        return new SlotImports.Outcome(succeeds, beginning.to() + 30);
+        return new SlotImports.Outcome(succeeds, beginning.endOffset() + 30);
     }
 
     @Override
@@ -34,7 +34,7 @@ class SlotImportsTest implements SlotImports.Copy {
     }
 
     @Override
-    public boolean has(int slot) {
+    public boolean coversSlot(int slot) {
         return own.get(slot);
     }
 
@@ -47,14 +47,15 @@ class SlotImportsTest implements SlotImports.Copy {
         return follow(CommandText.words(command));
     }
 
-    private String follow(CommandWords command) throws Exception {
+    private String follow(RespCommand command) throws Exception {
         offset += 10;
-        Unit unit = new Unit(offset - 10, offset, new CommandWords[] {command}, new int[] {0}, 0, false);
-        return CommandText.text(imports.follow(unit).command(0));
+        ReplicationUnit unit =
+                new ReplicationUnit(offset - 10, offset, new RespCommand[] {command}, new int[] {0}, 0, false);
+        return CommandText.text(imports.rewrite(unit).command(0));
     }
 
-    private static CommandWords task(String operationAndState) {
-        return CommandWords.of(
+    private static RespCommand task(String operationAndState) {
+        return RespCommand.of(
                 "CLUSTER", "SYNCSLOTS", "CONF", "ASM-TASK", "job:a:b:" + operationAndState + ":7-7 3300-3301");
     }
 
@@ -86,8 +87,8 @@ class SlotImportsTest implements SlotImports.Copy {
         follow("SET a 1");
         follow(ESTABLISH);
 
-        assertThat(imports.resumable(30)).isEqualTo(10);
-        assertThat(imports.resumable(50)).isEqualTo(50);
+        assertThat(imports.resumeOffset(30)).isEqualTo(10);
+        assertThat(imports.resumeOffset(50)).isEqualTo(50);
     }
 
     @Test

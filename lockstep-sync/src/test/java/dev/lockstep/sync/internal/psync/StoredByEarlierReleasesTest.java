@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.CommandText;
-import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.sink.CopyRecord;
-import dev.lockstep.sync.internal.sink.CopyRegister;
+import dev.lockstep.sync.internal.sink.CopyRegistry;
 import dev.lockstep.sync.internal.sink.DeploymentIdentity;
 import dev.lockstep.sync.internal.sink.ShardRecord;
-import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
@@ -41,36 +41,36 @@ class StoredByEarlierReleasesTest {
 
     @Test
     void theFirstFormatIsReadWhole(@TempDir Path folder) throws Exception {
-        CopyRecord stored = CopyRecord.of(hash("471e93b/lanes.txt"), OwnKeys.UNNAMED);
-        assertThat(stored.selection()).isEqualTo(Selection.ALL.toString());
+        CopyRecord stored = CopyRecord.parse(hash("471e93b/lanes.txt"), MetadataKeys.UNNAMED);
+        assertThat(stored.selection()).isEqualTo(KeySelection.ALL.toString());
         assertFollowsItsSpool(stored, "471e93b", folder);
     }
 
     @Test
     void theSecondFormatIsReadWhole(@TempDir Path folder) throws Exception {
-        OwnKeys own = OwnKeys.named("shop");
-        CopyRecord stored = CopyRecord.of(hash("df8f11e3/lanes.txt"), own);
+        MetadataKeys own = MetadataKeys.named("shop");
+        CopyRecord stored = CopyRecord.parse(hash("df8f11e3/lanes.txt"), own);
         assertThat(stored.source())
                 .isEqualTo(new DeploymentIdentity(Deployment.Mode.STANDALONE, "", Set.of("127.0.0.1:48243")));
-        Selection selection = Selection.parse(Objects.requireNonNull(stored.selection()));
+        KeySelection selection = KeySelection.parse(Objects.requireNonNull(stored.selection()));
         assertThat(selection.databases()).containsExactlyInAnyOrder(0, 1);
         assertThat(selection.databaseAtTarget(1)).isEqualTo(2);
         assertThat(selection.nameAtTarget(new byte[] {'n'})).asString().isEqualTo("shop:n");
         assertThat(selection).as("a copy resumes only with the same text").hasToString(stored.selection());
         assertFollowsItsSpool(stored, "df8f11e3", folder);
 
-        CopyRegister.Listed copies = CopyRegister.Listed.of(hash("df8f11e3/register.txt"), null);
+        CopyRegistry.Listing copies = CopyRegistry.Listing.of(hash("df8f11e3/register.txt"), null);
         assertThat(copies.hasUnnamed()).isFalse();
-        assertThat(copies.objection(new Selection(
-                        selection.databases(), selection.keys(), selection.map(), OwnKeys.named("other"))))
+        assertThat(copies.rejectionReason(new KeySelection(
+                        selection.databases(), selection.filter(), selection.mapping(), MetadataKeys.named("other"))))
                 .contains("could write the same keys as the copy 'shop'");
     }
 
     @Test
     void theThirdFormatHasTheShardsOfAllMembers() throws IOException {
-        CopyRecord stored = CopyRecord.of(hash("9335e109/lanes.txt"), OwnKeys.UNNAMED);
-        assertThat(stored.isBegun()).isTrue();
-        assertThat(stored.selection()).isEqualTo(Selection.ALL.toString());
+        CopyRecord stored = CopyRecord.parse(hash("9335e109/lanes.txt"), MetadataKeys.UNNAMED);
+        assertThat(stored.isStarted()).isTrue();
+        assertThat(stored.selection()).isEqualTo(KeySelection.ALL.toString());
         assertThat(stored.shards())
                 .allMatch(shard -> shard.phase() == ShardRecord.Phase.LIVE)
                 .flatMap(ShardRecord::slots)
@@ -85,20 +85,20 @@ class StoredByEarlierReleasesTest {
                 Files.copy(file, copy.resolve(file.getFileName()));
             }
         }
-        assertThat(stored.isBegun()).isTrue();
+        assertThat(stored.isStarted()).isTrue();
         ShardRecord record = stored.shards().get(0);
         try (Spool spool = Spool.open(folder, SpoolLimits.of(1 << 20))) {
-            assertThat(spool.findings()).isEmpty();
+            assertThat(spool.recoveryWarnings()).isEmpty();
             Generation generation = Objects.requireNonNull(spool.current());
-            assertThat(generation.id()).isEqualTo(record.snapshot());
-            boolean follows = generation.contains(record.history(), record.offset());
-            assertThat(ResumeDecision.of(record, new ResumeDecision.Arrived(follows, null, false), true))
-                    .isEqualTo(ResumeDecision.FOLLOW);
-            CommandStream stream =
-                    new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK);
+            assertThat(generation.id()).isEqualTo(record.snapshotId());
+            boolean follows = generation.contains(record.replicationId(), record.offset());
+            assertThat(ResumeDecision.of(record, new ResumeDecision.SpoolState(follows, null, false), true))
+                    .isEqualTo(ResumeDecision.CONTINUE_STREAM);
+            CommandStream stream = new CommandStream(
+                    generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK_BYTES);
             StringBuilder commands = new StringBuilder();
-            for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
-                for (int i = 0; i < unit.count(); i++) {
+            for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
+                for (int i = 0; i < unit.commandCount(); i++) {
                     commands.append(CommandText.text(unit.command(i))).append(';');
                 }
             }

@@ -19,7 +19,7 @@ class DumpPayloadTest {
 
     private static byte[] payload(RdbType type, int version, byte[] value) {
         ByteBuf out = Unpooled.buffer();
-        RestorePayload.write(out, new RestoreStamp(type, version, null), value, 0, value.length);
+        RestorePayload.write(out, new RestoreEncoding(type, version, null), value, 0, value.length);
         return ByteBufUtil.getBytes(out);
     }
 

@@ -3,10 +3,10 @@ package dev.lockstep.sync.internal.rdb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.file.FuzzTarget;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.load.OfflineChecks;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.file.FuzzTarget;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
+import dev.lockstep.sync.internal.load.OfflineChecks;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -21,7 +21,7 @@ class FuzzFindingsTest {
                 .value(RdbType.HASH_LISTPACK_EX, "cart", value)
                 .end();
 
-        try (SoundData data = FuzzTarget.read(folder.resolve("dump.rdb"), snapshot)) {
+        try (VerifiedServerData data = FuzzTarget.read(folder.resolve("dump.rdb"), snapshot)) {
             assertThat(OfflineChecks.refusal(data)).contains("dump.rdb", "'cart'", "listpack");
         }
     }
@@ -37,7 +37,7 @@ class FuzzFindingsTest {
         RdbSplitter splitter = new RdbSplitter(SnapshotBytes.of(snapshot, 0, snapshot.length));
         splitter.next();
 
-        assertThatThrownBy(() -> splitter.value().plain(Integer.MAX_VALUE))
+        assertThatThrownBy(() -> splitter.value().decodeString(Integer.MAX_VALUE))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContainingAll("does not give the 2147483647 bytes", "function library");
     }

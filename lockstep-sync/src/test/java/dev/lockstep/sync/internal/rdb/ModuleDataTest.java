@@ -39,7 +39,7 @@ class ModuleDataTest {
         RdbSplitter splitter = splitter(Arrays.copyOfRange(link, text.indexOf("REDIS0014"), text.lastIndexOf(mark)));
         assertThat(keys(splitter)).containsExactly("s", "mod");
         assertThat(splitter.value().type()).isEqualTo(RdbType.MODULE_2);
-        assertThat(splitter.facts().leftOut()).containsExactly("test__rdb");
+        assertThat(splitter.facts().skippedModuleTypes()).containsExactly("test__rdb");
     }
 
     @ParameterizedTest
@@ -54,9 +54,9 @@ class ModuleDataTest {
                 .set("b", "1")
                 .end());
         splitter.next();
-        assertThat(splitter.facts().leftOut()).as("without any part").isEmpty();
+        assertThat(splitter.facts().skippedModuleTypes()).as("without any part").isEmpty();
         assertThat(keys(splitter)).containsExactly("b");
-        assertThat(splitter.facts().leftOut()).isEqualTo(told ? Set.of(type) : Set.of());
+        assertThat(splitter.facts().skippedModuleTypes()).isEqualTo(told ? Set.of(type) : Set.of());
     }
 
     @Test
@@ -72,6 +72,6 @@ class ModuleDataTest {
                 .hasCauseInstanceOf(RdbDamageException.class)
                 .hasMessageContaining("a module's data cannot have a part of the kind 6")
                 .hasMessageContaining("before the first key");
-        assertThat(splitter.facts().leftOut()).isEmpty();
+        assertThat(splitter.facts().skippedModuleTypes()).isEmpty();
     }
 }

@@ -23,13 +23,13 @@ class ProvisionalTimesTest {
         }
         Set<Long> times = all.tailSet(0L);
         for (ProvisionalTimes provisional : List.of(ProvisionalTimes.ofKeys(), ProvisionalTimes.ofFields())) {
-            times.forEach(provisional::of);
+            times.forEach(provisional::provisionalMillis);
             provisional.seal();
             long before = YEAR_2200;
             for (long time : times) {
-                long written = provisional.of(time);
+                long written = provisional.provisionalMillis(time);
                 assertThat(written).isGreaterThan(before);
-                assertThat(provisional.covers(written) ? provisional.trueTime(written, 0) : written)
+                assertThat(provisional.isInProvisionalRange(written) ? provisional.trueMillis(written, 0) : written)
                         .isEqualTo(time);
                 before = written;
             }

@@ -2,9 +2,9 @@ package dev.lockstep.sync.internal.rdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
@@ -95,8 +95,8 @@ final class RdbFuzz {
         try {
             long end = 0;
             for (Item item = splitter.next(); item != Item.END; item = splitter.next()) {
-                assertThat(splitter.value().from()).isGreaterThan(end);
-                assertThat(splitter.position()).isGreaterThan(splitter.value().from());
+                assertThat(splitter.value().startPosition()).isGreaterThan(end);
+                assertThat(splitter.position()).isGreaterThan(splitter.value().startPosition());
                 end = splitter.position();
                 use(splitter);
             }
@@ -111,15 +111,15 @@ final class RdbFuzz {
 
     private static void use(RdbSplitter splitter) throws Exception {
         assertThat(splitter.key().copy().length).isEqualTo(splitter.key().length());
-        splitter.value().plain(1 << 20);
-        RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), new RdbFormat(10));
-        if (splitter.value().fits(stamp) && splitter.value().isInMemory()) {
+        splitter.value().decodeString(1 << 20);
+        RestoreEncoding stamp = RestoreEncoding.of(splitter.value().type(), new RdbFormat(10));
+        if (splitter.value().isRestorableAsIs(stamp) && splitter.value().isInMemory()) {
             ByteBuf out = Unpooled.buffer();
             splitter.value().writePayload(out, stamp);
             assertThat((long) out.readableBytes()).isEqualTo(splitter.value().payloadLength());
-        } else if (!splitter.value().fits(stamp)) {
+        } else if (!splitter.value().isRestorableAsIs(stamp)) {
             try {
-                Conversion conversion = splitter.value().conversion(new RdbFormat(9), EnumSet.allOf(Loss.class));
+                ConvertedValue conversion = splitter.value().conversion(new RdbFormat(9), EnumSet.allOf(Loss.class));
                 if (conversion.length() < 1 << 20) {
                     assertThat(conversion.bytes()).hasSize((int) conversion.length());
                 }

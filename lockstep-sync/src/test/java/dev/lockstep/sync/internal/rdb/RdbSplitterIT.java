@@ -133,19 +133,19 @@ class RdbSplitterIT {
         int large = 0;
         for (Item item = splitter.next(); item != Item.END; item = splitter.next()) {
             restored.types.add(splitter.value().type());
-            RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), format);
+            RestoreEncoding stamp = RestoreEncoding.of(splitter.value().type(), format);
             if (item == Item.FUNCTION) {
                 Raw.status(target, "FUNCTION", "RESTORE", payload(splitter.value(), stamp, format));
                 continue;
             }
             large += splitter.value().isInMemory() ? 0 : 1;
-            if (splitter.value().type().mayLoseAs(stamp.as()).contains(Loss.FIELD_EXPIRY)) {
+            if (splitter.value().type().possibleLossesAs(stamp.targetType()).contains(Loss.FIELD_EXPIRY)) {
                 restored.left.add(splitter.db() + "/" + splitter.key().text());
                 continue;
             }
             target.select(splitter.db());
-            RdbString plain = splitter.value().plain(64);
-            if (plain != null && splitter.expireAt() < 0) {
+            RdbString plain = splitter.value().decodeString(64);
+            if (plain != null && splitter.expireAtMillis() < 0) {
                 target.set(splitter.key().copy(), plain.copy());
             } else {
                 restoreKey(splitter, target, stamp, format);
@@ -156,16 +156,16 @@ class RdbSplitterIT {
     }
 
     private static void restoreKey(
-            RdbSplitter splitter, RedisCommands<byte[], byte[]> target, RestoreStamp stamp, RdbFormat format)
+            RdbSplitter splitter, RedisCommands<byte[], byte[]> target, RestoreEncoding stamp, RdbFormat format)
             throws Exception {
-        long expireAt = Math.max(splitter.expireAt(), 0);
+        long expireAt = Math.max(splitter.expireAtMillis(), 0);
         byte[] key = splitter.key().copy();
         Object[] words = {"RESTORE", key, expireAt, payload(splitter.value(), stamp, format), "REPLACE", "ABSTTL"};
         assertThat(Raw.status(target, words)).isEqualTo("OK");
     }
 
-    private static byte[] payload(CutValue value, RestoreStamp stamp, RdbFormat format) throws Exception {
-        if (!value.fits(stamp)) {
+    private static byte[] payload(RawValue value, RestoreEncoding stamp, RdbFormat format) throws Exception {
+        if (!value.isRestorableAsIs(stamp)) {
             return value.conversion(format, Set.of()).bytes();
         }
         ByteBuf out = Unpooled.directBuffer();

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -36,7 +36,7 @@ class RdbSplitterTest {
 
     private static void walk(RdbSplitter splitter) throws IOException, InterruptedException {
         while (splitter.next() != Item.END) {
-            assertThat(splitter.position()).isGreaterThan(splitter.value().from());
+            assertThat(splitter.position()).isGreaterThan(splitter.value().startPosition());
         }
     }
 
@@ -95,7 +95,7 @@ class RdbSplitterTest {
         assertThat(splitter.next()).isEqualTo(type == RdbType.FUNCTION ? Item.FUNCTION : Item.KEY);
         assertThat(splitter.value().type()).isEqualTo(type);
         assertThat(splitter.value().length()).isEqualTo(value.length);
-        RestoreStamp stamp = new RestoreStamp(type, 10, null);
+        RestoreEncoding stamp = new RestoreEncoding(type, 10, null);
         byte[] expected = payload(type, value, 10);
         assertThat(splitter.value().payloadLength()).isEqualTo(expected.length);
         if (value.length > window) {
@@ -185,7 +185,7 @@ class RdbSplitterTest {
                 .string("no listpack")
                 .end());
         splitter.next();
-        CutValue value = splitter.value();
+        RawValue value = splitter.value();
         byte[] plain = new RdbBytes().length(2).string("a").string("-70000").bytes();
         assertThat(value.conversion(old, Set.of()).bytes()).isEqualTo(payload(RdbType.SET, plain, 1));
         for (int i = 0; i < 2; i++) {
@@ -232,14 +232,14 @@ class RdbSplitterTest {
         assertThat(splitter.next()).isEqualTo(Item.KEY);
         assertThat(splitter.key().text()).isEqualTo("{a}b");
         assertThat(splitter.db()).isEqualTo(3);
-        assertThat(splitter.expireAt()).isEqualTo(1_700_000_000_123L);
+        assertThat(splitter.expireAtMillis()).isEqualTo(1_700_000_000_123L);
         splitter.next();
         assertThat(splitter.key().copy()).isEqualTo("k".repeat(300).getBytes(UTF_8));
-        assertThat(splitter.expireAt()).isEqualTo(1_700_000_000_000L);
+        assertThat(splitter.expireAtMillis()).isEqualTo(1_700_000_000_000L);
         splitter.next();
         assertThat(splitter.key().text()).isEqualTo("-2000000000");
         assertThat(splitter.db()).isEqualTo(12);
-        assertThat(splitter.expireAt()).isEqualTo(-1);
+        assertThat(splitter.expireAtMillis()).isEqualTo(-1);
         splitter.next();
         assertThat(splitter.key().text()).isEqualTo("-300");
         splitter.next();
@@ -275,7 +275,7 @@ class RdbSplitterTest {
                 .set("b", "1")
                 .end();
         RdbSplitter splitter = splitter(snapshot);
-        SnapshotFacts facts = splitter.facts();
+        SnapshotMetadata facts = splitter.facts();
         assertThatThrownBy(facts::format).isInstanceOf(IllegalStateException.class);
         splitter.next();
         assertThat(facts.format()).isEqualTo(new RdbFormat(12));
@@ -330,17 +330,17 @@ class RdbSplitterTest {
         for (String key : new String[] {"large", "list", "bomb"}) {
             splitter.next();
             assertThat(splitter.key().text()).isEqualTo(key);
-            assertThat(splitter.value().plain(1 << 30)).isNull();
+            assertThat(splitter.value().decodeString(1 << 30)).isNull();
         }
         splitter.next();
-        assertThatThrownBy(() -> splitter.value().plain(100))
+        assertThatThrownBy(() -> splitter.value().decodeString(100))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("'broken'")
                 .hasMessageContaining("does not give the 2 bytes");
     }
 
     private static String plain(RdbSplitter splitter, int atMost) {
-        RdbString plain = splitter.value().plain(atMost);
+        RdbString plain = splitter.value().decodeString(atMost);
         return plain == null ? null : plain.text();
     }
 
@@ -369,11 +369,11 @@ class RdbSplitterTest {
         SnapshotBytes snapshot = new Vast(head, size, tail);
         RdbSplitter splitter = new RdbSplitter(snapshot, 1 << 20, false);
         splitter.next();
-        RestoreStamp stamp = new RestoreStamp(RdbType.STRING, 10, null);
+        RestoreEncoding stamp = new RestoreEncoding(RdbType.STRING, 10, null);
         assertThat(splitter.value().length()).isEqualTo(size + 9);
         assertThat(splitter.position()).isEqualTo(head.length + size);
         assertThat(splitter.value().isInMemory()).isFalse();
-        assertThat(splitter.value().plain(Integer.MAX_VALUE)).isNull();
+        assertThat(splitter.value().decodeString(Integer.MAX_VALUE)).isNull();
         RestorePayload payload = splitter.value().payload(stamp);
         assertThat(payload.length()).isEqualTo(size + 20);
         ByteBuf out = Unpooled.directBuffer();

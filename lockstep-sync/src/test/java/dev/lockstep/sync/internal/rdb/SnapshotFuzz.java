@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.file.FuzzTarget;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.file.SoundFile;
-import dev.lockstep.sync.internal.load.OfflineChecks;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.file.FuzzTarget;
+import dev.lockstep.sync.internal.file.VerifiedFile;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
+import dev.lockstep.sync.internal.load.OfflineChecks;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.codec.ByteArrayCodec;
@@ -36,9 +36,9 @@ final class SnapshotFuzz {
     }
 
     private static void read(byte[] input, Path folder) throws Exception {
-        try (SoundData data = FuzzTarget.read(folder.resolve("dump.rdb"), input)) {
+        try (VerifiedServerData data = FuzzTarget.read(folder.resolve("dump.rdb"), input)) {
             OfflineChecks.refusal(data);
-            SoundFile file = data.files().get(0);
+            VerifiedFile file = data.files().get(0);
             if (!file.hasSnapshot()) {
                 return;
             }
@@ -54,32 +54,32 @@ final class SnapshotFuzz {
                     }
                 }
             }
-            assertThat(keys).isEqualTo(data.keys());
+            assertThat(keys).isEqualTo(data.keyCount());
         }
     }
 
-    private static void send(CutValue value, RdbFormat target) throws Exception {
+    private static void send(RawValue value, RdbFormat target) throws Exception {
         if (value.type() == RdbType.FUNCTION) {
-            value.plain(Integer.MAX_VALUE);
+            value.decodeString(Integer.MAX_VALUE);
             return;
         }
         value.moduleType();
-        Conversion plain = value.conversion(target, EnumSet.allOf(Loss.class));
-        for (Conversion form : Stream.of(plain, graced(plain)).distinct().toList()) {
+        ConvertedValue plain = value.conversion(target, EnumSet.allOf(Loss.class));
+        for (ConvertedValue form : Stream.of(plain, graced(plain)).distinct().toList()) {
             if (form.length() < MOST_WRITTEN) {
                 long[] written = {0};
                 form.writeTo((bytes, length) -> written[0] += length);
                 assertThat(written[0]).isEqualTo(form.length());
-                form.build(new byte[1], MOST_WRITTEN, words -> {});
+                form.buildByCommands(new byte[1], MOST_WRITTEN, words -> {});
             }
         }
     }
 
-    private static Conversion graced(Conversion plain) throws Exception {
+    private static ConvertedValue graced(ConvertedValue plain) throws Exception {
         try {
             return plain.withFieldGrace(ProvisionalTimes.ofFields());
         } catch (RdbDamageException e) {
-            return plain; // SnapshotKeys refuses it with its key
+            return plain; // SnapshotInspector refuses it with its key
         }
     }
 
@@ -116,7 +116,7 @@ final class SnapshotFuzz {
                     .map(payload -> new RdbBytes()
                             .octets(payload[0])
                             .string("k")
-                            .raw(Arrays.copyOfRange(payload, 1, payload.length - RestorePayload.FOOTER))
+                            .raw(Arrays.copyOfRange(payload, 1, payload.length - RestorePayload.FOOTER_BYTES))
                             .bytes())
                     .toList();
         }

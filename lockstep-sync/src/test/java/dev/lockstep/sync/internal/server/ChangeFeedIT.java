@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.source.Received;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.source.Received;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import java.nio.charset.StandardCharsets;
@@ -21,17 +21,17 @@ class ChangeFeedIT {
     private final List<String> news = new CopyOnWriteArrayList<>();
     private final ChangeFeed.Listener listener = new ChangeFeed.Listener() {
         @Override
-        public void key(byte[] key) {
+        public void onKeyChanged(byte[] key) {
             news.add(new String(key, StandardCharsets.UTF_8));
         }
 
         @Override
-        public void flushed() {
+        public void onFlush() {
             news.add("everything");
         }
 
         @Override
-        public void broken(String why) {
+        public void onDisconnected(String why) {
             news.add("broken");
         }
     };

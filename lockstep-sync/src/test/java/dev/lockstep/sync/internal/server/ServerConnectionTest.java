@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -17,7 +17,7 @@ class ServerConnectionTest {
             ERR syntax error | ''
             """)
     void adviceNamesOnlyARightThatIsMissing(String error, String advice) {
-        assertThat(ServerConnection.advice(CommandWords.of("DUMP", "key"), new Reply.Failure(error)))
+        assertThat(ServerConnection.advice(RespCommand.of("DUMP", "key"), new Reply.Failure(error)))
                 .isEqualTo(advice);
     }
 }

@@ -8,7 +8,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.source.Received;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
@@ -50,12 +50,12 @@ class ServerLinkIT {
     private final AtomicInteger writable = new AtomicInteger();
     private final ServerLink.Listener listener = new ServerLink.Listener() {
         @Override
-        public void writable() {
+        public void onWritable() {
             writable.incrementAndGet();
         }
 
         @Override
-        public void lost(String why) {
+        public void onClosed(String why) {
             lost.add(why);
         }
     };
@@ -81,20 +81,20 @@ class ServerLinkIT {
                 LocalRedis.standalone().password("secret").start()) {
             ServerLink link = open(servers.uri(), servers);
             assertThat(link.node()).isEqualTo(Received.at(servers.primary()));
-            assertThat(text(link.call(CommandWords.of("SET", "a", "1")))).contains("OK");
-            assertThat(text(link.call(CommandWords.of("LPUSH", "a", "1")))).contains("WRONGTYPE");
+            assertThat(text(link.call(RespCommand.of("SET", "a", "1")))).contains("OK");
+            assertThat(text(link.call(RespCommand.of("LPUSH", "a", "1")))).contains("WRONGTYPE");
             assertThat(String.valueOf(servers.primary().command("CLIENT", "LIST")))
                     .contains("name=link-test");
             List<String> replies = new CopyOnWriteArrayList<>();
             List<CompletableFuture<Reply>> calls = new ArrayList<>();
             for (int i = 0; i < 100; i++) {
                 ByteBuf batch = link.buffer(100);
-                CommandWords.of("MULTI").writeTo(batch);
-                CommandWords.of("INCR", "n").writeTo(batch);
-                CommandWords.of("SET", "b", "x").writeTo(batch);
-                CommandWords.of("EXEC").writeTo(batch);
+                RespCommand.of("MULTI").writeTo(batch);
+                RespCommand.of("INCR", "n").writeTo(batch);
+                RespCommand.of("SET", "b", "x").writeTo(batch);
+                RespCommand.of("EXEC").writeTo(batch);
                 link.send(batch, 4, reply -> replies.add(reply.toString()));
-                calls.add(link.call(CommandWords.of("GET", "n")));
+                calls.add(link.call(RespCommand.of("GET", "n")));
             }
             CompletableFuture.allOf(calls.toArray(CompletableFuture[]::new)).join();
             for (int i = 0; i < 100; i++) {
@@ -109,7 +109,7 @@ class ServerLinkIT {
             servers.primary().kill();
             Received.until("the loss", () -> !lost.isEmpty());
             assertThat(link.isLost()).isTrue();
-            assertThatThrownBy(() -> link.call(CommandWords.of("PING")).join()).hasMessageContaining("No answer from");
+            assertThatThrownBy(() -> link.call(RespCommand.of("PING")).join()).hasMessageContaining("No answer from");
             link.close();
             assertThat(lost).hasSize(1);
         }
@@ -121,7 +121,7 @@ class ServerLinkIT {
             LocalServer server = servers.primary();
             ServerLink link = open(servers.uri(), servers);
             server.pause();
-            CompletableFuture<Reply> call = link.call(CommandWords.of("PING"));
+            CompletableFuture<Reply> call = link.call(RespCommand.of("PING"));
             AtomicInteger replies = new AtomicInteger();
             link.send(
                     link.buffer(1).writeBytes("*1\r\n$4\r\nPING\r\n".getBytes(java.nio.charset.StandardCharsets.UTF_8)),
@@ -147,12 +147,12 @@ class ServerLinkIT {
             int sent = 0;
             for (; link.isWritable() && sent < 10_000; sent++) {
                 ByteBuf batch = link.buffer(100);
-                CommandWords.of("SET", "a", "x".repeat(100_000)).writeTo(batch);
+                RespCommand.of("SET", "a", "x".repeat(100_000)).writeTo(batch);
                 int written = sent;
                 link.send(batch, 1, reply -> {});
                 Received.until("batch " + written + " is with the event loop", () -> {
                     CompletableFuture<Boolean> there = new CompletableFuture<>();
-                    link.run(() -> there.complete(true));
+                    link.runOnLoop(() -> there.complete(true));
                     return there.join();
                 });
             }
@@ -195,7 +195,7 @@ class ServerLinkIT {
                 ServerLink link =
                         opener.open(LOOPS, node, "link-test", listener).join();
                 Reply.Bulk told =
-                        (Reply.Bulk) link.call(CommandWords.of("ACL", "WHOAMI")).join();
+                        (Reply.Bulk) link.call(RespCommand.of("ACL", "WHOAMI")).join();
                 assertThat(told.bytes()).asString(StandardCharsets.US_ASCII).isEqualTo(name);
                 link.close();
             }
@@ -238,9 +238,9 @@ class ServerLinkIT {
         }
         try (LocalDeployment servers = started) {
             ServerLink link = open(servers.uri(), servers);
-            assertThat(text(link.call(CommandWords.of("SET", "a", "x".repeat(1000)))))
+            assertThat(text(link.call(RespCommand.of("SET", "a", "x".repeat(1000)))))
                     .contains("OK");
-            assertThat(((Reply.Bulk) link.call(CommandWords.of("GET", "a")).join()).bytes())
+            assertThat(((Reply.Bulk) link.call(RespCommand.of("GET", "a")).join()).bytes())
                     .hasSize(1000);
             link.close();
             Deployment sound = Deployment.parse(servers.uri());

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.source.Received;
 import dev.lockstep.topology.Deployment;
 import io.netty.channel.EventLoopGroup;
@@ -40,7 +40,7 @@ class ServerLinkTest {
     void aReplyToNothingEndsIt() throws IOException {
         try (Peer peer = new Peer(command -> answer(command, "+PONG\r\n:1\r\n"))) {
             ServerLink link = open(peer);
-            assertThat(link.call(CommandWords.of("PING")).join()).isEqualTo(new Reply.Status("PONG"));
+            assertThat(link.call(RespCommand.of("PING")).join()).isEqualTo(new Reply.Status("PONG"));
             Received.until("the loss", () -> !lost.isEmpty());
             assertThat(lost).singleElement().asString().contains("without a request");
         }
@@ -50,7 +50,7 @@ class ServerLinkTest {
     void whatIsNoReplyEndsItAndAllCalls() throws IOException {
         try (Peer peer = new Peer(command -> answer(command, "HTTP/1.1 200 OK\r\n"))) {
             ServerLink link = open(peer);
-            assertThatThrownBy(() -> link.call(CommandWords.of("PING")).join())
+            assertThatThrownBy(() -> link.call(RespCommand.of("PING")).join())
                     .hasMessageContaining("No answer from " + peer.address())
                     .hasMessageContaining("in RESP2");
             Received.until("the loss", () -> !lost.isEmpty()); // reported after the calls have failed
@@ -64,9 +64,9 @@ class ServerLinkTest {
         try (Peer peer = new Peer(command -> answer(command, "+PONG\r\n"))) {
             ServerLink link = open(peer);
             List<Reply> replies = new CopyOnWriteArrayList<>();
-            link.ask(CommandWords.of("PING"), replies::add);
-            link.stream(CommandWords.of("X"), some -> bytes.append(some.toString(StandardCharsets.UTF_8)));
-            link.ask(CommandWords.of("PING"), replies::add);
+            link.sendCommand(RespCommand.of("PING"), replies::add);
+            link.stream(RespCommand.of("X"), some -> bytes.append(some.toString(StandardCharsets.UTF_8)));
+            link.sendCommand(RespCommand.of("PING"), replies::add);
             Received.until("all of it", () -> bytes.toString().equals("+OK\r\n+PONG\r\n"));
             assertThat(replies).containsExactly(new Reply.Status("PONG"));
             link.close();

@@ -3,12 +3,12 @@ package dev.lockstep.sync.internal.sink;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.key.Glob;
 import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -31,27 +31,27 @@ class CopyRecordTest {
 
     @Test
     void whatTheFirstFormatLacksIsNotKnown() {
-        CopyRecord stored = CopyRecord.of(hash("selection", "everything", "1", SHARD_RECORD), OwnKeys.UNNAMED);
-        assertThat(stored.isBegun()).isTrue();
-        assertThat(CopyRecord.of(hash("selection", "everything"), OwnKeys.UNNAMED)
-                        .isBegun())
+        CopyRecord stored = CopyRecord.parse(hash("selection", "everything", "1", SHARD_RECORD), MetadataKeys.UNNAMED);
+        assertThat(stored.isStarted()).isTrue();
+        assertThat(CopyRecord.parse(hash("selection", "everything"), MetadataKeys.UNNAMED)
+                        .isStarted())
                 .as("it may have brought something before all shards were forgotten")
                 .isTrue();
-        assertThat(CopyRecord.of(hash("selection", "everything", "format", "2"), OwnKeys.UNNAMED)
-                        .isBegun())
+        assertThat(CopyRecord.parse(hash("selection", "everything", "format", "2"), MetadataKeys.UNNAMED)
+                        .isStarted())
                 .isFalse();
         assertThat(stored.source()).isNull();
         assertThat(stored.shards()).hasSize(1);
-        assertThat(stored.continues(Set.of("a".repeat(40)))).isTrue();
-        assertThat(CopyRecord.of(hash(), OwnKeys.UNNAMED)).isEqualTo(CopyRecord.NOTHING);
+        assertThat(stored.hasAnyReplicationId(Set.of("a".repeat(40)))).isTrue();
+        assertThat(CopyRecord.parse(hash(), MetadataKeys.UNNAMED)).isEqualTo(CopyRecord.EMPTY);
     }
 
     @Test
     void aLaterFormatIsRefusedAndSaysSo() {
-        assertThatThrownBy(() -> CopyRecord.of(hash("format", "4", "1", "who knows"), OwnKeys.UNNAMED))
+        assertThatThrownBy(() -> CopyRecord.parse(hash("format", "4", "1", "who knows"), MetadataKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("have format 4; this version knows up to 3");
-        assertThatThrownBy(() -> CopyRecord.of(hash("source", "nonsense"), OwnKeys.UNNAMED))
+        assertThatThrownBy(() -> CopyRecord.parse(hash("source", "nonsense"), MetadataKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("source=\"nonsense\"");
     }
@@ -88,11 +88,11 @@ class CopyRecordTest {
             })
     void selectionsThatShareNoKeyAreRecognised(
             String include, String exclude, String other, String without, boolean share) {
-        Selection one = new Selection(Set.of(), new KeyFilter(globs(include), globs(exclude)));
-        Selection two = new Selection(Set.of(), new KeyFilter(globs(other), globs(without)));
+        KeySelection one = new KeySelection(Set.of(), new KeyFilter(globs(include), globs(exclude)));
+        KeySelection two = new KeySelection(Set.of(), new KeyFilter(globs(other), globs(without)));
         assertThat(one.mayShareKeys(two)).isEqualTo(share);
         assertThat(two.mayShareKeys(one)).isEqualTo(share);
-        assertThat(new Selection(Set.of(1), one.keys()).mayShareKeys(new Selection(Set.of(2), two.keys())))
+        assertThat(new KeySelection(Set.of(1), one.filter()).mayShareKeys(new KeySelection(Set.of(2), two.filter())))
                 .isFalse();
     }
 
@@ -102,12 +102,12 @@ class CopyRecordTest {
 
     @Test
     void aSelectionIsReadAsItWasWritten() {
-        Selection some = new Selection(
+        KeySelection some = new KeySelection(
                 Set.of(0, 3),
                 new KeyFilter(globs("k\u00e9y, %'\\*:*"), List.of(new Glob("\\xac\\xed*"), new Glob("b"))));
-        assertThat(Selection.parse(some.toString())).hasToString(some.toString());
-        assertThat(Selection.parse(some.toString()).keys().include().get(0).bytes())
-                .isEqualTo(some.keys().include().get(0).bytes());
-        assertThat(Selection.parse("everything")).isSameAs(Selection.ALL);
+        assertThat(KeySelection.parse(some.toString())).hasToString(some.toString());
+        assertThat(KeySelection.parse(some.toString()).filter().include().get(0).bytes())
+                .isEqualTo(some.filter().include().get(0).bytes());
+        assertThat(KeySelection.parse("everything")).isSameAs(KeySelection.ALL);
     }
 }

@@ -10,8 +10,10 @@ class ExpiryGraceTest {
 
     @Test
     void graceIsTakenBack() {
-        assertThat(ExpiryGrace.trueTime(ExpiryGrace.graced(1_800_000_000_000L))).isEqualTo(1_800_000_000_000L);
-        assertThat(ExpiryGrace.trueTime(1_800_000_000_000L)).isEqualTo(1_800_000_000_000L);
-        assertThatThrownBy(() -> ExpiryGrace.graced(ExpiryGrace.GRACE)).isInstanceOf(OperatorNeededException.class);
+        assertThat(ExpiryGrace.withoutGrace(ExpiryGrace.withGrace(1_800_000_000_000L)))
+                .isEqualTo(1_800_000_000_000L);
+        assertThat(ExpiryGrace.withoutGrace(1_800_000_000_000L)).isEqualTo(1_800_000_000_000L);
+        assertThatThrownBy(() -> ExpiryGrace.withGrace(ExpiryGrace.GRACE_MILLIS))
+                .isInstanceOf(OperatorNeededException.class);
     }
 }

@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -47,16 +47,16 @@ class PermitsIT {
             try (LeaseKeeper keeper = LeaseKeeper.start(context);
                     TargetNodes former = context.connect()) {
                 for (TargetNode primary : former.all()) {
-                    primary.connection().enter(sharded ? 0 : 3);
-                    assertThat(primary.connection().askAll(increments(former, primary)))
+                    primary.connection().selectDatabase(sharded ? 0 : 3);
+                    assertThat(primary.connection().callAll(increments(former, primary)))
                             .contains(new Reply.Count(1))
                             .noneMatch(Reply.Failure.class::isInstance);
                 }
-                sendsRefusalsAndPartsAsTheyAre(former.of(slot("text")));
+                sendsRefusalsAndPartsAsTheyAre(former.nodeOf(slot("text")));
                 long executed = calls(target, "incr");
                 assertThat(executed).isEqualTo(KEYS);
 
-                context.fence().closed(former, true);
+                context.fence().onWriterClosed(former, true);
                 context.connect().close();
                 long transactions = calls(target, "exec");
                 for (TargetNode primary : former.all()) {
@@ -81,22 +81,22 @@ class PermitsIT {
             primary.send(primary.link().buffer(16).writeBytes(parts.get(i).getBytes(US_ASCII)), i / 2, reply -> {});
         }
         ServerConnection node = primary.connection();
-        assertThat(node.ask("STRLEN", "text").number(0)).isEqualTo(200_000);
-        assertThat(node.ask("GET", "{text}:missing")).isEqualTo(Reply.Nil.NIL);
-        assertThat(node.askOrError("LPUSH", "text", "a").toString()).contains("WRONGTYPE");
-        assertThat(node.askOrError("LPUSH", "text").toString()).contains("wrong number of arguments");
+        assertThat(node.call("STRLEN", "text").number(0)).isEqualTo(200_000);
+        assertThat(node.call("GET", "{text}:missing")).isEqualTo(Reply.Nil.NIL);
+        assertThat(node.callOrError("LPUSH", "text", "a").toString()).contains("WRONGTYPE");
+        assertThat(node.callOrError("LPUSH", "text").toString()).contains("wrong number of arguments");
     }
 
     /** One for each key of the node; every other one in a transaction. */
-    private static List<CommandWords> increments(TargetNodes primaries, TargetNode primary) {
-        List<CommandWords> commands = new ArrayList<>();
+    private static List<RespCommand> increments(TargetNodes primaries, TargetNode primary) {
+        List<RespCommand> commands = new ArrayList<>();
         for (int i = 0; i < KEYS; i++) {
-            CommandWords increment = CommandWords.of("INCR", "key:" + i);
+            RespCommand increment = RespCommand.of("INCR", "key:" + i);
             if (primaries.owns(primary, slot("key:" + i))) {
                 commands.addAll(
                         i % 2 == 0
                                 ? List.of(increment)
-                                : List.of(CommandWords.of("MULTI"), increment, CommandWords.of("EXEC")));
+                                : List.of(RespCommand.of("MULTI"), increment, RespCommand.of("EXEC")));
             }
         }
         return commands;

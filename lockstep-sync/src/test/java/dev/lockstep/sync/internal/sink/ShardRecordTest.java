@@ -3,9 +3,9 @@ package dev.lockstep.sync.internal.sink;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.SlotRange;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -31,8 +31,10 @@ class ShardRecordTest {
 
     @Test
     void aRecordIsReadAsItWasWritten() {
-        assertThat(ShardRecord.parse(2, RECORD.toString(), OwnKeys.UNNAMED)).isEqualTo(RECORD);
-        assertThat(ShardRecord.parse(2, RECORD.in(ShardRecord.Phase.DIVERGED).toString(), OwnKeys.UNNAMED)
+        assertThat(ShardRecord.parse(2, RECORD.toString(), MetadataKeys.UNNAMED))
+                .isEqualTo(RECORD);
+        assertThat(ShardRecord.parse(
+                                2, RECORD.withPhase(ShardRecord.Phase.DIVERGED).toString(), MetadataKeys.UNNAMED)
                         .phase())
                 .isEqualTo(ShardRecord.Phase.DIVERGED);
     }
@@ -40,36 +42,41 @@ class ShardRecordTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "x", "generation=1 phase=COPY", "generation=one phase=COPY history=a offset=1"})
     void whatIsNoRecordIsNotGuessed(String text) {
-        assertThatThrownBy(() -> ShardRecord.parse(1, text, OwnKeys.UNNAMED))
+        assertThatThrownBy(() -> ShardRecord.parse(1, text, MetadataKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContainingAll("source shard 1", "cannot be read", OwnKeys.PREFIX);
+                .hasMessageContainingAll("source shard 1", "cannot be read", MetadataKeys.PREFIX);
     }
 
     @Test
     void theEarlierOfTwoRecordsSaysFromWhereOnToGoOn() {
-        ShardRecord latest = RECORD.in(ShardRecord.Phase.LIVE).copiedTo(0);
-        ShardRecord earlier = latest.at("former", 1000, 1);
+        ShardRecord latest = RECORD.withPhase(ShardRecord.Phase.LIVE).withSnapshotPosition(0);
+        ShardRecord earlier = latest.withPosition("former", 1000, 1);
         assertThat(latest.earliestWith(latest)).isEqualTo(latest);
         assertThat(earlier.earliestWith(latest)).isEqualTo(earlier);
         assertThat(latest.earliestWith(earlier))
                 .as("written by somebody who did not come to write the other")
                 .isEqualTo(earlier);
-        assertThat(latest.in(ShardRecord.Phase.BEHIND).earliestWith(latest).phase())
+        assertThat(latest.withPhase(ShardRecord.Phase.BEHIND)
+                        .earliestWith(latest)
+                        .phase())
                 .isEqualTo(ShardRecord.Phase.BEHIND);
-        assertThat(latest.earliestWith(latest.in(ShardRecord.Phase.BEHIND)).phase())
+        assertThat(latest.earliestWith(latest.withPhase(ShardRecord.Phase.BEHIND))
+                        .phase())
                 .isEqualTo(ShardRecord.Phase.BEHIND);
-        assertThat(RECORD.copiedTo(5).earliestWith(RECORD).copiedTo()).isEqualTo(5);
+        assertThat(RECORD.withSnapshotPosition(5).earliestWith(RECORD).snapshotPosition())
+                .isEqualTo(5);
     }
 
     @Test
     void whatTheStreamDoesNotBringBackIsCopiedAnew() {
-        ShardRecord latest = RECORD.in(ShardRecord.Phase.LIVE);
-        ShardRecord earlier = latest.at("abc", 1000, 3);
-        assertThat(earlier.repaired().earliestWith(latest)).isEqualTo(earlier.repaired());
-        assertThatThrownBy(() -> earlier.earliestWith(latest.repaired())).isInstanceOf(DivergenceException.class);
-        assertThatThrownBy(() -> earlier.earliestWith(latest.owning(List.of())))
+        ShardRecord latest = RECORD.withPhase(ShardRecord.Phase.LIVE);
+        ShardRecord earlier = latest.withPosition("abc", 1000, 3);
+        assertThat(earlier.withRepairCounted().earliestWith(latest)).isEqualTo(earlier.withRepairCounted());
+        assertThatThrownBy(() -> earlier.earliestWith(latest.withRepairCounted()))
                 .isInstanceOf(DivergenceException.class);
-        assertThat(latest.earliestWith(latest.owning(List.of())).slots())
+        assertThatThrownBy(() -> earlier.earliestWith(latest.withSlots(List.of())))
+                .isInstanceOf(DivergenceException.class);
+        assertThat(latest.earliestWith(latest.withSlots(List.of())).slots())
                 .as("nothing was applied since")
                 .isEmpty();
     }
@@ -77,14 +84,15 @@ class ShardRecordTest {
     @Test
     void aCheckpointIsReadAsItWasWritten() {
         SlotCheckpoint checkpoint = new SlotCheckpoint(5, 123_456_789_012L);
-        assertThat(SlotCheckpoint.parse(checkpoint.toString().getBytes(StandardCharsets.UTF_8), OwnKeys.UNNAMED))
+        assertThat(SlotCheckpoint.parse(checkpoint.toString().getBytes(StandardCharsets.UTF_8), MetadataKeys.UNNAMED))
                 .isEqualTo(checkpoint);
-        assertThat(SlotCheckpoint.parse(null, OwnKeys.UNNAMED)).isNull();
-        assertThatThrownBy(() -> SlotCheckpoint.parse(new byte[] {'x'}, OwnKeys.UNNAMED))
+        assertThat(SlotCheckpoint.parse(null, MetadataKeys.UNNAMED)).isNull();
+        assertThatThrownBy(() -> SlotCheckpoint.parse(new byte[] {'x'}, MetadataKeys.UNNAMED))
                 .hasMessageContaining("COPY:OFFSET");
-        assertThat(OwnKeys.has(ByteBuffer.wrap(OwnKeys.UNNAMED.checkpoints(7).getBytes(StandardCharsets.UTF_8))))
+        assertThat(MetadataKeys.isMetadataKey(
+                        ByteBuffer.wrap(MetadataKeys.UNNAMED.checkpointKey(7).getBytes(StandardCharsets.UTF_8))))
                 .isTrue();
-        assertThat(OwnKeys.has(ByteBuffer.wrap("lockstep".getBytes(StandardCharsets.UTF_8))))
+        assertThat(MetadataKeys.isMetadataKey(ByteBuffer.wrap("lockstep".getBytes(StandardCharsets.UTF_8))))
                 .isFalse();
     }
 }

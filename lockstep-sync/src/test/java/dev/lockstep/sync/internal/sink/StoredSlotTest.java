@@ -3,8 +3,8 @@ package dev.lockstep.sync.internal.sink;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.sink.CopyNotes.Note;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.sink.CopyMetadata.Field;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,11 +23,11 @@ class StoredSlotTest {
         for (int i = 0; i < words.size(); i += 2) {
             hash.put(words.get(i), words.get(i + 1));
         }
-        OwnKeys own = OwnKeys.named("shop");
-        String field = TargetStore.field(1);
+        MetadataKeys own = MetadataKeys.named("shop");
+        String field = TargetStore.checkpointField(1);
 
-        assertThat(own.checkpoints(0)).isEqualTo("lockstep:ck:shop:{1bz}");
-        assertThat(hash).containsKeys(field + ":" + Note.LIVE, field + ":" + Note.EVICTED, Note.SOURCE.name());
+        assertThat(own.checkpointKey(0)).isEqualTo("lockstep:ck:shop:{1bz}");
+        assertThat(hash).containsKeys(field + ":" + Field.LIVE, field + ":" + Field.EVICTED, Field.SOURCE.name());
         ShardRecord record = ShardRecord.parse(1, hash.get(field + ":sign:record"), own);
         assertThat(record.phase()).isEqualTo(ShardRecord.Phase.LIVE);
         assertThat(SlotCheckpoint.parse(hash.get(field).getBytes(US_ASCII), own))

@@ -30,8 +30,8 @@ class AddressMoveDetectorIT {
                         Deployment.parse(endpoint.uri() + "?connectTimeout=10s&socketTimeout=10s"), threads, "test")) {
             Node followed = Objects.requireNonNull(access.shards().get(0).primary());
             long now = 0;
-            AddressMoveDetector detector =
-                    new AddressMoveDetector(new SourceNodes(access, ServerAccess.PROBE, Duration.ofSeconds(30)), now);
+            AddressMoveDetector detector = new AddressMoveDetector(
+                    new SourceNodes(access, ServerAccess.PROBE_CLIENT_NAME, Duration.ofSeconds(30)), now);
             List<Boolean> verdicts = new ArrayList<>();
 
             for (LocalDeployment reached : List.of(other, first, other, first, other)) {

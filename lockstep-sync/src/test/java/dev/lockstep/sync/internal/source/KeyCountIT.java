@@ -57,7 +57,7 @@ class KeyCountIT {
     }
 
     private Received receive(LocalDeployment servers, LocalServer primary, LocalServer replica) {
-        PsyncSource.Nodes nodes = new PsyncSource.Nodes() {
+        PsyncSource.NodeSelector nodes = new PsyncSource.NodeSelector() {
             @Override
             public NodeAddress get() {
                 return Received.at(replica);

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.source;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
@@ -30,9 +30,9 @@ final class Load implements AutoCloseable {
     }
 
     /** Sends them, and returns without waiting for replies. */
-    void send(CommandWords... commands) {
+    void send(RespCommand... commands) {
         ByteBuf batch = link.buffer(256);
-        for (CommandWords command : commands) {
+        for (RespCommand command : commands) {
             command.writeTo(batch);
         }
         unanswered.addAndGet(commands.length);
@@ -48,22 +48,22 @@ final class Load implements AutoCloseable {
     void mixed(int number) {
         String n = Integer.toString(number);
         send(
-                CommandWords.of("INCR", "{k}counter"),
-                CommandWords.of("SET", "{k}s" + number % 50, "v" + n, "EX", "1000"),
-                CommandWords.of("RPUSH", "{k}list", n, ""),
-                CommandWords.of("LPOP", "{k}list"),
-                CommandWords.of("MULTI"),
-                CommandWords.of("HSET", "{k}hash", "f" + number % 20, n),
-                CommandWords.of("INCR", "{k}counter"),
-                CommandWords.of("EXEC"),
-                CommandWords.of("ZADD", "{k}zset", n, "m" + number % 30),
-                CommandWords.of("SADD", "{k}set", n, "x"),
-                CommandWords.of("SPOP", "{k}set"),
-                CommandWords.of("XADD", "{k}stream", "MAXLEN", "100", "*", "f", n),
-                CommandWords.of(
+                RespCommand.of("INCR", "{k}counter"),
+                RespCommand.of("SET", "{k}s" + number % 50, "v" + n, "EX", "1000"),
+                RespCommand.of("RPUSH", "{k}list", n, ""),
+                RespCommand.of("LPOP", "{k}list"),
+                RespCommand.of("MULTI"),
+                RespCommand.of("HSET", "{k}hash", "f" + number % 20, n),
+                RespCommand.of("INCR", "{k}counter"),
+                RespCommand.of("EXEC"),
+                RespCommand.of("ZADD", "{k}zset", n, "m" + number % 30),
+                RespCommand.of("SADD", "{k}set", n, "x"),
+                RespCommand.of("SPOP", "{k}set"),
+                RespCommand.of("XADD", "{k}stream", "MAXLEN", "100", "*", "f", n),
+                RespCommand.of(
                         "EVAL", "redis.call('INCR',KEYS[1]); redis.call('DEL',KEYS[2])", "2", "{k}counter", "{k}tmp"),
-                CommandWords.of("PEXPIRE", "{k}s" + number % 50, "1"),
-                CommandWords.of("GET", "{k}s1"));
+                RespCommand.of("PEXPIRE", "{k}s" + number % 50, "1"),
+                RespCommand.of("GET", "{k}s1"));
     }
 
     /** How often {@link #mixed} increases the counter. */
@@ -71,7 +71,7 @@ final class Load implements AutoCloseable {
 
     /** The answer to one command, after all that was sent before. */
     Reply call(String... words) {
-        return link.call(CommandWords.of(words)).join();
+        return link.call(RespCommand.of(words)).join();
     }
 
     void awaitAnswers() {

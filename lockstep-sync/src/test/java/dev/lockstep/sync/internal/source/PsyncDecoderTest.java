@@ -20,48 +20,48 @@ class PsyncDecoderTest {
     private static final String MARKER = "aabaabaabaaabaabaabaaabaabaabaaabaabaabc"; // it begins within itself
 
     /** What was understood, as text. */
-    private static final class Recording implements PsyncDecoder.Intake {
+    private static final class Recording implements PsyncDecoder.PsyncHandler {
         final StringBuilder text = new StringBuilder();
         final StringBuilder snapshot = new StringBuilder();
         final StringBuilder stream = new StringBuilder();
 
         @Override
-        public void copyBegins(String history, long offset) {
+        public void onFullResync(String history, long offset) {
             text.append("copy ").append(history).append('@').append(offset);
         }
 
         @Override
-        public void snapshotBegins(long length) {
+        public void onSnapshotStart(long length) {
             text.append(" of ").append(length);
         }
 
         @Override
-        public void snapshot(ByteBuf bytes) {
+        public void onSnapshotData(ByteBuf bytes) {
             snapshot.append(bytes.toString(ISO_8859_1));
         }
 
         @Override
-        public void snapshotEnds() {
+        public void onSnapshotEnd() {
             text.append(" ends");
         }
 
         @Override
-        public void continued(String history) {
+        public void onContinue(String history) {
             text.append("continued ").append(history);
         }
 
         @Override
-        public void stream(ByteBuf bytes) {
+        public void onStreamData(ByteBuf bytes) {
             stream.append(bytes.toString(ISO_8859_1));
         }
 
         @Override
-        public void refused(String answer) {
+        public void onRefused(String answer) {
             text.append("refused ").append(answer);
         }
 
         @Override
-        public void answeredAsToSync() {
+        public void onLegacySyncReply() {
             text.append("as to SYNC");
         }
 

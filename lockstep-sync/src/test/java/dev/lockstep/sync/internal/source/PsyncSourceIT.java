@@ -6,8 +6,8 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.CommandStream;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
@@ -46,9 +46,9 @@ class PsyncSourceIT {
                 load.mixed(i);
             }
             load.send(
-                    CommandWords.of("SELECT", "7"),
-                    CommandWords.of("SET", "seven", "x".repeat(300_000)),
-                    CommandWords.of("SELECT", "0"));
+                    RespCommand.of("SELECT", "7"),
+                    RespCommand.of("SET", "seven", "x".repeat(300_000)),
+                    RespCommand.of("SELECT", "0"));
             load.awaitAnswers();
             long before = counter(servers.primary());
             try (Received received = new Received(servers.uri(), servers.primary(), folder)) {
@@ -66,12 +66,13 @@ class PsyncSourceIT {
                 Generation generation = received.awaitCaughtUp(servers.primary());
                 byte[] snapshot = Received.bytes(Received.snapshot(generation));
                 RdbFormat.ofMagic(snapshot, 0);
-                List<Unit> units = Received.units(generation);
+                List<ReplicationUnit> units = Received.units(generation);
                 long inSnapshot = counterOf(snapshot);
                 assertThat(inSnapshot).isGreaterThanOrEqualTo(before);
                 assertThat(inSnapshot + Received.count(units, "INCR", "{k}counter"))
                         .isEqualTo(counter(servers.primary()));
-                assertThat(units.stream().filter(Unit::isTransaction)).isNotEmpty();
+                assertThat(units.stream().filter(ReplicationUnit::isTransaction))
+                        .isNotEmpty();
                 assertThat(received.told).hasSize(2);
                 Received.until("it streams", () -> received.source.state() instanceof SourceState.Streaming);
             }
@@ -123,7 +124,7 @@ class PsyncSourceIT {
     void aNewProcessContinuesWhereTheSpoolEnds() throws Exception {
         try (LocalDeployment servers = quick().start();
                 Load load = new Load(Deployment.parse(servers.uri()), servers.primary())) {
-            load.send(CommandWords.of("SELECT", "3"));
+            load.send(RespCommand.of("SELECT", "3"));
             for (int life = 0; life < 3; life++) {
                 try (Received received = new Received(servers.uri(), servers.primary(), folder)) {
                     received.awaitTold(life == 0 ? "arrived" : "continued", 1);
@@ -138,7 +139,7 @@ class PsyncSourceIT {
             }
             try (Received received = new Received(servers.uri(), servers.primary(), folder)) {
                 received.awaitTold("continued", 1);
-                List<Unit> units = Received.units(received.awaitCaughtUp(servers.primary()));
+                List<ReplicationUnit> units = Received.units(received.awaitCaughtUp(servers.primary()));
                 assertThat(Received.count(units, "INCR", "{k}counter")).isEqualTo(3L * 201 * Load.COUNTS);
                 assertThat(units.stream().filter(unit -> !unit.isEmpty()).map(unit -> unit.database(0)))
                         .as("the database, which a continued stream does not tell again")
@@ -212,8 +213,7 @@ class PsyncSourceIT {
                 received.awaitTold("arrived", 1);
                 received.awaitCaughtUp(servers.primary());
             }
-            load.send(
-                    CommandWords.of("SET", "a", "x".repeat(100_000)), CommandWords.of("SET", "b", "x".repeat(100_000)));
+            load.send(RespCommand.of("SET", "a", "x".repeat(100_000)), RespCommand.of("SET", "b", "x".repeat(100_000)));
             load.awaitAnswers();
             try (Received received = new Received(servers.uri(), servers.primary(), folder)) {
                 Generation old = received.current();
@@ -221,7 +221,7 @@ class PsyncSourceIT {
                 Generation now = received.awaitCaughtUp(servers.primary());
                 assertThat(received.told.get(0)).contains("could not continue generation-000001");
                 assertThat(now).isNotSameAs(old);
-                assertThat(now.origin().offset()).isGreaterThan(old.end());
+                assertThat(now.origin().offset()).isGreaterThan(old.endOffset());
                 assertThat(Received.units(old))
                         .as("the old one can be read to its end")
                         .isNotNull();
@@ -238,7 +238,7 @@ class PsyncSourceIT {
             received.awaitTold("arrived", 1);
             String value = "x".repeat(10_000);
             for (int i = 0; i < 5000; i++) {
-                load.send(CommandWords.of("SET", "key" + i % 100, value));
+                load.send(RespCommand.of("SET", "key" + i % 100, value));
                 if (i % 250 == 249) {
                     load.awaitAnswers();
                 }
@@ -249,7 +249,7 @@ class PsyncSourceIT {
                             .matches("(?s).*name=received .* omem=\\d{1,5} .*"));
             Generation generation = received.awaitCaughtUp(servers.primary());
             assertThat(received.told).as("on one connection").hasSize(2).endsWith("arrived");
-            assertThat(generation.end() - generation.origin().offset()).isGreaterThan(50_000_000);
+            assertThat(generation.endOffset() - generation.origin().offset()).isGreaterThan(50_000_000);
             assertThat(Received.count(Received.units(generation), "SET")).isEqualTo(5000);
         }
     }
@@ -265,7 +265,7 @@ class PsyncSourceIT {
                         new SpoolLimits(300_000, 20_000))) {
             received.awaitTold("arrived", 1);
             for (int i = 0; i < 50; i++) {
-                load.send(CommandWords.of("INCR", "{k}counter"), CommandWords.of("SET", "a", "x".repeat(10_000)));
+                load.send(RespCommand.of("INCR", "{k}counter"), RespCommand.of("SET", "a", "x".repeat(10_000)));
             }
             load.awaitAnswers();
             received.awaitTold("waiting", 1);
@@ -273,14 +273,14 @@ class PsyncSourceIT {
             assertThat(received.told)
                     .anyMatch(text -> text.contains("the spool has") && text.contains("at most 300000"));
             Generation generation = received.current();
-            CommandStream commands =
-                    new CommandStream(generation.stream(), generation.origin().offset(), 0, CommandStream.MAX_BULK);
+            CommandStream commands = new CommandStream(
+                    generation.stream(), generation.origin().offset(), 0, CommandStream.MAX_BULK_BYTES);
             long counted = 0;
             while (counted < 50) {
-                Unit unit = commands.next(100_000_000);
+                ReplicationUnit unit = commands.next(100_000_000);
                 if (unit != null) {
                     counted += Received.count(List.of(unit), "INCR", "{k}counter");
-                    generation.release(unit.to());
+                    generation.release(unit.endOffset());
                 }
             }
             received.awaitCaughtUp(servers.primary());
@@ -295,7 +295,7 @@ class PsyncSourceIT {
         try (LocalDeployment servers =
                         quick().config("repl-diskless-sync", diskless).start();
                 Load load = new Load(Deployment.parse(servers.uri()), servers.primary())) {
-            load.send(CommandWords.of("SET", "a", randomText(200_000)));
+            load.send(RespCommand.of("SET", "a", randomText(200_000)));
             load.awaitAnswers();
             try (Received received = new Received(
                     Deployment.parse(servers.uri()),

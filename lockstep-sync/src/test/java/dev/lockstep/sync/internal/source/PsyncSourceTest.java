@@ -3,11 +3,11 @@ package dev.lockstep.sync.internal.source;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.command.CommandText;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.server.Peer;
 import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.InfoText;
@@ -43,7 +43,7 @@ class PsyncSourceTest {
         return receive(peer::address, folder);
     }
 
-    private static Received receive(PsyncSource.Nodes nodes, Path folder) {
+    private static Received receive(PsyncSource.NodeSelector nodes, Path folder) {
         return new Received(Deployment.parse("redis://127.0.0.1"), nodes, folder, Received.LARGE);
     }
 
@@ -76,7 +76,7 @@ class PsyncSourceTest {
                             "INFO replication",
                             "PSYNC ? -1",
                             "REPLCONF ACK 0");
-            Received.until("the stream", () -> received.current().end() == 102);
+            Received.until("the stream", () -> received.current().endOffset() == 102);
         }
     }
 
@@ -117,7 +117,7 @@ class PsyncSourceTest {
             assertThat(peer.heard)
                     .contains("PSYNC " + ID + " 106", "PSYNC " + OTHER + " 109", "PSYNC " + OTHER + " 110");
             Generation generation = received.current();
-            assertThat(generation.end()).isEqualTo(109);
+            assertThat(generation.endOffset()).isEqualTo(109);
             assertThat(generation.contains(ID, 105)).isTrue();
             assertThat(generation.contains(ID, 106)).isFalse();
             assertThat(received.copies).hasSize(1);
@@ -139,7 +139,7 @@ class PsyncSourceTest {
             assertThat(peer.heard.stream().filter(command -> command.startsWith("PSYNC")))
                     .containsOnly("PSYNC ? -1");
             assertThat(Received.bytes(Received.snapshot(received.current()))).hasSize(3);
-            Received.until("the parts are gone", () -> received.spool.used() == 3);
+            Received.until("the parts are gone", () -> received.spool.usedBytes() == 3);
         }
     }
 
@@ -193,7 +193,7 @@ class PsyncSourceTest {
                                     || text.contains("where nothing was to be continued")));
             answer.set(copy("abc", ""));
             received.awaitTold("arrived", 1);
-            assertThat(received.current().end()).isEqualTo(100);
+            assertThat(received.current().endOffset()).isEqualTo(100);
         }
     }
 
@@ -221,7 +221,7 @@ class PsyncSourceTest {
                 Duration.ofMillis(10),
                 Duration.ofMillis(100),
                 System::currentTimeMillis,
-                PsyncName.USUAL);
+                PsyncName.DEFAULT);
     }
 
     @Test
@@ -234,7 +234,7 @@ class PsyncSourceTest {
             assertThat(received.told)
                     .anyMatch(text -> text.startsWith("disconnected")
                             && text.contains(peer.address() + " has sent nothing for 400 ms"));
-            assertThat(received.current().end()).isEqualTo(102);
+            assertThat(received.current().endOffset()).isEqualTo(102);
         }
     }
 
@@ -263,9 +263,9 @@ class PsyncSourceTest {
             Files.move(generation, aside); // no file can be made there any more
             received.awaitTold("waiting", 1);
             assertThat(received.told).anyMatch(told -> told.contains("the spool cannot be written"));
-            long end = received.current().end();
+            long end = received.current().endOffset();
             Files.move(aside, generation);
-            Received.until("it goes on", () -> received.current().end() > end);
+            Received.until("it goes on", () -> received.current().endOffset() > end);
             assertThat(peer.heard).contains("PSYNC " + ID + " " + (end + 1));
             assertThat(received.copies).hasSize(1);
         }
@@ -317,43 +317,43 @@ class PsyncSourceTest {
     }
 
     /** What counts bytes of a snapshot, and how often it ended. */
-    private record CountingIntake(AtomicInteger snapshot, AtomicInteger ends) implements PsyncDecoder.Intake {
+    private record CountingIntake(AtomicInteger snapshot, AtomicInteger ends) implements PsyncDecoder.PsyncHandler {
         @Override
-        public void copyBegins(String history, long offset) {
+        public void onFullResync(String history, long offset) {
             assertThat(history).hasSize(40);
             assertThat(offset).isNotNegative();
         }
 
         @Override
-        public void snapshotBegins(long length) {
+        public void onSnapshotStart(long length) {
             assertThat(length).isGreaterThanOrEqualTo(-1);
         }
 
         @Override
-        public void snapshot(ByteBuf bytes) {
+        public void onSnapshotData(ByteBuf bytes) {
             snapshot.addAndGet(bytes.readableBytes());
         }
 
         @Override
-        public void snapshotEnds() {
+        public void onSnapshotEnd() {
             ends.incrementAndGet();
         }
 
         @Override
-        public void continued(String history) {
+        public void onContinue(String history) {
             assertThat(history).isIn("", ID);
         }
 
         @Override
-        public void stream(ByteBuf bytes) {
+        public void onStreamData(ByteBuf bytes) {
             assertThat(bytes.isReadable()).isTrue();
         }
 
         @Override
-        public void answeredAsToSync() {}
+        public void onLegacySyncReply() {}
 
         @Override
-        public void refused(String answer) {
+        public void onRefused(String answer) {
             assertThat(answer).isNotEmpty();
         }
     }

@@ -5,8 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.CommandStream;
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -40,7 +40,7 @@ public final class Received implements AutoCloseable, SourceListener {
     final List<Generation> copies = new CopyOnWriteArrayList<>();
     private final EventLoopGroup loops = ServerLinkOpener.loops("received", 1);
 
-    Received(Deployment deployment, PsyncSource.Nodes nodes, Path folder, SpoolLimits limits) {
+    Received(Deployment deployment, PsyncSource.NodeSelector nodes, Path folder, SpoolLimits limits) {
         this(
                 deployment,
                 nodes,
@@ -50,10 +50,15 @@ public final class Received implements AutoCloseable, SourceListener {
                         "received",
                         deployment.mode() == Deployment.Mode.SENTINEL,
                         System::currentTimeMillis,
-                        PsyncName.USUAL));
+                        PsyncName.DEFAULT));
     }
 
-    Received(Deployment deployment, PsyncSource.Nodes nodes, Path folder, SpoolLimits limits, SourceSettings settings) {
+    Received(
+            Deployment deployment,
+            PsyncSource.NodeSelector nodes,
+            Path folder,
+            SpoolLimits limits,
+            SourceSettings settings) {
         spool = Spool.open(folder, limits);
         source = new PsyncSource(new ServerLinkOpener(deployment), loops.next(), nodes, spool, settings, this);
         source.start();
@@ -68,38 +73,38 @@ public final class Received implements AutoCloseable, SourceListener {
     }
 
     @Override
-    public void copyBegan(Generation generation, Generation former, NodeAddress node, String why) {
+    public void onFullCopyStarted(Generation generation, Generation former, NodeAddress node, String why) {
         copies.add(generation);
         told.add("copy: " + why);
     }
 
     @Override
-    public void snapshotArrived(Generation generation) {
+    public void onSnapshotReceived(Generation generation) {
         told.add("arrived");
     }
 
     @Override
-    public void continued(Generation generation, NodeAddress node) {
+    public void onStreamResumed(Generation generation, NodeAddress node) {
         told.add("continued");
     }
 
     @Override
-    public void disconnected(String why) {
+    public void onDisconnected(String why) {
         told.add("disconnected: " + why);
     }
 
     @Override
-    public void refused(String why) {
+    public void onRefused(String why) {
         told.add("refused: " + why);
     }
 
     @Override
-    public void waiting(String why) {
+    public void onPaused(String why) {
         told.add("waiting: " + why);
     }
 
     @Override
-    public void stopped(String why) {
+    public void onStopped(String why) {
         told.add("stopped: " + why);
     }
 
@@ -120,7 +125,7 @@ public final class Received implements AutoCloseable, SourceListener {
         until(
                 "the snapshot on the disk",
                 () -> Files.exists(first.resolve("record"))
-                        && SpoolRecord.read(first).snapshot() >= 0);
+                        && SpoolRecord.read(first).snapshotBytes() >= 0);
     }
 
     void awaitTold(String beginning, long times) {
@@ -139,40 +144,40 @@ public final class Received implements AutoCloseable, SourceListener {
             Generation current = spool.current();
             String info = String.valueOf(server.command("INFO", "replication"));
             return current != null
-                    && info.contains("master_replid:" + current.history())
-                    && info.contains("master_repl_offset:" + current.end() + "\r\n");
+                    && info.contains("master_replid:" + current.replicationId())
+                    && info.contains("master_repl_offset:" + current.endOffset() + "\r\n");
         });
         return current();
     }
 
     /** All units of a generation, which have to cover it without a gap. */
-    static List<Unit> units(Generation generation) {
-        List<Unit> units = new ArrayList<>();
+    static List<ReplicationUnit> units(Generation generation) {
+        List<ReplicationUnit> units = new ArrayList<>();
         long start = generation.origin().offset();
         CommandStream commands = new CommandStream(
-                generation.stream(), start, generation.origin().database(), CommandStream.MAX_BULK);
+                generation.stream(), start, generation.origin().database(), CommandStream.MAX_BULK_BYTES);
         AtomicLong at = new AtomicLong(start);
         // The spool grows without a writer too: the server sends pings, and deletes keys that expire.
         until("the last unit ends where the spool does", () -> {
-            for (Unit unit = commands.next(0); unit != null; unit = commands.next(0)) {
-                assertThat(unit.from()).isEqualTo(at.getAndSet(unit.to()));
+            for (ReplicationUnit unit = commands.next(0); unit != null; unit = commands.next(0)) {
+                assertThat(unit.startOffset()).isEqualTo(at.getAndSet(unit.endOffset()));
                 units.add(unit);
             }
-            return at.get() == generation.end();
+            return at.get() == generation.endOffset();
         });
         return units;
     }
 
     /** How often a command came. */
-    static long count(List<Unit> units, String... words) {
+    static long count(List<ReplicationUnit> units, String... words) {
         return units.stream().mapToLong(unit -> count(unit, words)).sum();
     }
 
-    private static long count(Unit unit, String... words) {
+    private static long count(ReplicationUnit unit, String... words) {
         long found = 0;
-        for (int i = 0; i < unit.count(); i++) {
-            CommandWords command = unit.command(i);
-            boolean same = command.count() >= words.length;
+        for (int i = 0; i < unit.commandCount(); i++) {
+            RespCommand command = unit.command(i);
+            boolean same = command.argCount() >= words.length;
             for (int j = 0; same && j < words.length; j++) {
                 same = command.text(j).equalsIgnoreCase(words[j]);
             }

@@ -36,7 +36,7 @@ class SourceChecksTest {
         String info = (fields + " used_memory:9500000 used_memory_startup:900000 repl_backlog_size:1000000")
                 .replace(" ", "\r\n");
         ServerFacts server = ServerFacts.of(new NodeAddress("host", 1), new Reply.Status(info), Map.of());
-        assertThat(SourceChecks.memory(server, false)
+        assertThat(SourceChecks.checkMemory(server, false)
                         .map(finding -> finding.weight().name())
                         .orElse("none"))
                 .isEqualTo(weight);

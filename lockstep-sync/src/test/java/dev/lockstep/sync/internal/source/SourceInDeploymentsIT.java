@@ -7,7 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Deployment;
@@ -58,8 +58,8 @@ class SourceInDeploymentsIT {
                 received.awaitTold("arrived", 1);
                 write(servers, old, 200);
                 Generation generation = received.awaitCaughtUp(old);
-                String before = generation.history();
-                long cut = generation.end();
+                String before = generation.replicationId();
+                long cut = generation.endOffset();
                 old.kill();
                 AtomicReference<LocalServer> next = new AtomicReference<>(old);
                 await().atMost(Duration.ofSeconds(60))
@@ -75,10 +75,10 @@ class SourceInDeploymentsIT {
                         .as("told %s", received.told)
                         .isSameAs(generation);
                 assertThat(received.times("continued")).isPositive();
-                assertThat(generation.history()).isNotEqualTo(before);
+                assertThat(generation.replicationId()).isNotEqualTo(before);
                 assertThat(generation.contains(before, cut)).isTrue();
-                assertThat(generation.contains(before, generation.end())).isFalse();
-                assertThat(generation.contains(generation.history(), generation.end()))
+                assertThat(generation.contains(before, generation.endOffset())).isFalse();
+                assertThat(generation.contains(generation.replicationId(), generation.endOffset()))
                         .isTrue();
                 assertThat(Received.count(Received.units(generation), "INCR", "{k}counter"))
                         .isEqualTo(400L * Load.COUNTS);
@@ -139,7 +139,7 @@ class SourceInDeploymentsIT {
                     LocalServer primary = servers.primary(slot);
                     try (Load load = new Load(deployment, primary)) {
                         for (int i = 0; i < 100; i++) {
-                            load.send(CommandWords.of("SET", keyOf(slot), "v" + i));
+                            load.send(RespCommand.of("SET", keyOf(slot), "v" + i));
                         }
                         load.awaitAnswers();
                     }
@@ -224,7 +224,7 @@ class SourceInDeploymentsIT {
                 Received received = new Received(servers.uri(), servers.primary(), folder)) {
             LocalServer server = servers.primary();
             received.awaitTold("arrived", 1);
-            load.send(CommandWords.of("INCR", "{k}counter"));
+            load.send(RespCommand.of("INCR", "{k}counter"));
             received.awaitCaughtUp(server);
             assertThat(load.call("WAIT", "1", "1500"))
                     .as("replicas that WAIT counts")
@@ -239,7 +239,7 @@ class SourceInDeploymentsIT {
                 assertThat(info).contains("role:master");
                 return info.contains("master_failover_state:no-failover");
             });
-            load.send(CommandWords.of("INCR", "{k}counter"));
+            load.send(RespCommand.of("INCR", "{k}counter"));
             received.awaitCaughtUp(server);
             assertThat(received.told).hasSize(2);
         }
@@ -259,7 +259,7 @@ class SourceInDeploymentsIT {
                 Received.until(
                         "it is acknowledged",
                         () -> String.valueOf(replica.command("INFO", "replication"))
-                                .contains("state=online,offset=" + generation.end() + ","));
+                                .contains("state=online,offset=" + generation.endOffset() + ","));
             }
         }
     }

@@ -10,41 +10,45 @@ class ArrivalTimesTest {
 
     @Test
     void whatArrivesAtOnceWasSentThen() {
-        times.connected(100, 100, 10_000);
-        times.arrived(150, 10_100);
-        times.arrived(160, 10_120);
-        times.arrived(300, 10_400);
-        assertThat(times.of(155).at()).hasValue(10_100);
-        assertThat(times.of(300).at()).hasValue(10_400);
-        assertThat(times.of(301).at()).as("it has not arrived").isEmpty();
+        times.onConnected(100, 100, 10_000);
+        times.onReceived(150, 10_100);
+        times.onReceived(160, 10_120);
+        times.onReceived(300, 10_400);
+        assertThat(times.partAt(155).arrivalMillis()).hasValue(10_100);
+        assertThat(times.partAt(300).arrivalMillis()).hasValue(10_400);
+        assertThat(times.partAt(301).arrivalMillis()).as("it has not arrived").isEmpty();
     }
 
     @Test
     void whatHadWaitedMayHaveBeenSentAtAnyTime() {
-        times.connected(100, 200, 10_000);
-        times.arrived(200, 10_100);
-        times.arrived(250, 10_200);
-        assertThat(times.of(200).at())
+        times.onConnected(100, 200, 10_000);
+        times.onReceived(200, 10_100);
+        times.onReceived(250, 10_200);
+        assertThat(times.partAt(200).arrivalMillis())
                 .as("written before the connection was made")
                 .isEmpty();
-        assertThat(times.of(250).at()).hasValue(10_200);
-        times.arrived(300, 12_000);
-        times.arrived(310, 12_010);
-        times.arrived(350, 12_100);
-        assertThat(times.of(300).at()).as("the first after a silence").isEmpty();
-        assertThat(times.of(310).at()).isEmpty();
-        assertThat(times.of(350).at()).hasValue(12_100);
+        assertThat(times.partAt(250).arrivalMillis()).hasValue(10_200);
+        times.onReceived(300, 12_000);
+        times.onReceived(310, 12_010);
+        times.onReceived(350, 12_100);
+        assertThat(times.partAt(300).arrivalMillis())
+                .as("the first after a silence")
+                .isEmpty();
+        assertThat(times.partAt(310).arrivalMillis()).isEmpty();
+        assertThat(times.partAt(350).arrivalMillis()).hasValue(12_100);
     }
 
     @Test
     void beforeTheFirstPartNothingIsKnown() {
-        times.connected(0, 0, 10_000);
-        times.arrived(100, 10_100);
-        times.arrived(200, 10_200);
-        times.arrived(300, 10_300);
+        times.onConnected(0, 0, 10_000);
+        times.onReceived(100, 10_100);
+        times.onReceived(200, 10_200);
+        times.onReceived(300, 10_300);
         times.release(250);
-        assertThat(times.of(150).at()).isEmpty();
-        assertThat(times.of(250).at()).hasValue(10_300);
-        assertThat(new ArrivalTimes().of(1).at()).as("of another process").isEmpty();
+        assertThat(times.partAt(150).arrivalMillis()).isEmpty();
+        assertThat(times.partAt(250).arrivalMillis()).hasValue(10_300);
+        assertThat(new ArrivalTimes().partAt(1).arrivalMillis())
+                .as("of another process")
+                .isEmpty();
     }
 }

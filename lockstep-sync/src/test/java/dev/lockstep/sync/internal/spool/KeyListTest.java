@@ -57,9 +57,9 @@ class KeyListTest {
     void givesWayToTheDataOfTheSource() throws SpoolFullException {
         try (KeyList list = listOf(keys(20_000))) {
             Iterator<DatabaseKey> listed = list.keys();
-            space.take(1 << 18);
+            space.reserve(1 << 18);
             assertThat(list.isComplete()).isTrue();
-            space.take(3 << 18);
+            space.reserve(3 << 18);
 
             assertThat(list.isComplete()).isFalse();
             assertThat(listed.hasNext()).isFalse();

@@ -39,7 +39,7 @@ class SpoolTest {
     private static Generation copy(Spool spool, String history, String content) throws IOException {
         Generation generation = spool.beginCopy(history, 100);
         snapshot(generation).append(Unpooled.copiedBuffer(content, StandardCharsets.US_ASCII));
-        generation.snapshotComplete();
+        generation.markSnapshotComplete();
         return generation;
     }
 
@@ -55,13 +55,15 @@ class SpoolTest {
 
     private static String stream(Generation generation) throws Exception {
         ByteBuffer some = ByteBuffer.allocate(1000);
-        int count = generation.stream().read(generation.start(), some, 0);
+        int count = generation.stream().read(generation.startOffset(), some, 0);
         return new String(some.array(), 0, count, StandardCharsets.US_ASCII);
     }
 
     private static Generation current(Spool spool) {
         Generation current = spool.current();
-        assertThat(current).as("current one; findings %s", spool.findings()).isNotNull();
+        assertThat(current)
+                .as("current one; findings %s", spool.recoveryWarnings())
+                .isNotNull();
         return current;
     }
 
@@ -71,20 +73,20 @@ class SpoolTest {
             assertThat(spool.current()).isNull();
             Generation generation = copy(spool, OLD, "REDIS0011");
             append(generation, "stream");
-            assertThat(spool.used()).isEqualTo(9 + 8 + 6);
+            assertThat(spool.usedBytes()).isEqualTo(9 + 8 + 6);
         }
         try (Spool spool = Spool.open(folder, LIMITS)) {
             Generation found = current(spool);
-            assertThat(spool.findings()).isEmpty();
+            assertThat(spool.recoveryWarnings()).isEmpty();
             assertThat(found.canContinue()).isTrue();
             assertThat(found.origin()).isEqualTo(new StreamStart(OLD, 100, 0));
-            assertThat(found.end()).isEqualTo(106);
+            assertThat(found.endOffset()).isEqualTo(106);
             assertThat(read(snapshot(found))).isEqualTo("REDIS0011");
             assertThat(stream(found)).isEqualTo("stream");
-            assertThat(spool.used()).isEqualTo(9 + 8 + 6);
+            assertThat(spool.usedBytes()).isEqualTo(9 + 8 + 6);
             found.releaseSnapshot();
             assertThat(found.snapshot()).isNull();
-            assertThat(spool.used()).isEqualTo(8 + 6);
+            assertThat(spool.usedBytes()).isEqualTo(8 + 6);
         }
         try (Spool spool = Spool.open(folder, LIMITS)) {
             assertThat(current(spool).snapshot()).isNull();
@@ -103,12 +105,12 @@ class SpoolTest {
             assertThat(arriving.read(1, some)).isEqualTo(2);
             assertThat(arriving.length()).isEqualTo(-1);
             assertThat(generation.canContinue()).isFalse();
-            arriving.expect(5);
+            arriving.setExpectedLength(5);
             assertThat(arriving.length()).isEqualTo(5);
             Thread.currentThread().interrupt();
             assertThatThrownBy(() -> arriving.read(0, some)).isInstanceOf(InterruptedException.class);
             arriving.append(Unpooled.copiedBuffer("de", StandardCharsets.US_ASCII));
-            generation.snapshotComplete();
+            generation.markSnapshotComplete();
             assertThat(read(arriving)).isEqualTo("abcde");
             assertThat(generation.canContinue()).isTrue();
             generation.discard("of the test");
@@ -129,18 +131,18 @@ class SpoolTest {
             assertThat(read(snapshot(before))).isEqualTo("whole");
         }
         try (Spool spool = Spool.open(folder, LIMITS)) {
-            assertThat(current(spool).history()).isEqualTo(OLD);
-            assertThat(spool.findings())
+            assertThat(current(spool).replicationId()).isEqualTo(OLD);
+            assertThat(spool.recoveryWarnings())
                     .singleElement()
                     .asString()
                     .contains("generation-000002")
                     .contains("had not arrived");
-            assertThat(spool.used()).isEqualTo(5 + 8 + 6);
-            assertThat(copy(spool, NEW, "new").origin().history()).isEqualTo(NEW);
+            assertThat(spool.usedBytes()).isEqualTo(5 + 8 + 6);
+            assertThat(copy(spool, NEW, "new").origin().replicationId()).isEqualTo(NEW);
         }
         try (Spool spool = Spool.open(folder, LIMITS)) {
-            assertThat(current(spool).history()).isEqualTo(NEW);
-            assertThat(spool.used()).isEqualTo(3);
+            assertThat(current(spool).replicationId()).isEqualTo(NEW);
+            assertThat(spool.usedBytes()).isEqualTo(3);
         }
     }
 
@@ -155,7 +157,7 @@ class SpoolTest {
             assertThat(read(snapshot(whole))).isEqualTo("whole");
             assertThat(spool.current()).isSameAs(next);
             whole.discard("the target has it");
-            await().atMost(10, TimeUnit.SECONDS).until(() -> spool.used() == 4);
+            await().atMost(10, TimeUnit.SECONDS).until(() -> spool.usedBytes() == 4);
             assertThat(folder.resolve("generation-000002")).doesNotExist();
         }
     }
@@ -164,11 +166,11 @@ class SpoolTest {
     void aDiscardedGenerationWritesNoRecord() throws Exception {
         Path its = folder.resolve("generation");
         Spool.Shared noHousekeeping = new Spool.Shared(new SpoolSpace(100_000), 1000, task -> {});
-        Generation generation = Generation.begin(its, new StreamStart(OLD, 100, 0), false, noHousekeeping);
+        Generation generation = Generation.create(its, new StreamStart(OLD, 100, 0), false, noHousekeeping);
         generation.discard("of the test");
 
-        assertThatThrownBy(() -> generation.continuedAs(NEW)).isInstanceOf(IOException.class);
-        assertThat(SpoolRecord.read(its).history()).isEqualTo(OLD);
+        assertThatThrownBy(() -> generation.switchReplicationId(NEW)).isInstanceOf(IOException.class);
+        assertThat(SpoolRecord.read(its).replicationId()).isEqualTo(OLD);
     }
 
     @Test
@@ -177,14 +179,14 @@ class SpoolTest {
             Generation generation = spool.beginStream(new StreamStart(OLD, 100, 3));
             assertThat(generation.snapshot()).isNull();
             append(generation, "1234567890");
-            generation.continuedAs(NEW);
-            generation.continuedAs(NEW);
+            generation.switchReplicationId(NEW);
+            generation.switchReplicationId(NEW);
             append(generation, "12345");
         }
         try (Spool spool = Spool.open(folder, LIMITS)) {
             Generation found = current(spool);
             assertThat(found.origin().database()).isEqualTo(3);
-            assertThat(found.history()).isEqualTo(NEW);
+            assertThat(found.replicationId()).isEqualTo(NEW);
             assertThat(found.contains(OLD, 99)).isFalse();
             assertThat(found.contains(OLD, 100)).isTrue();
             assertThat(found.contains(OLD, 110)).isTrue();
@@ -214,7 +216,7 @@ class SpoolTest {
         }
         try (Spool spool = Spool.open(folder, LIMITS)) {
             assertThat(spool.current()).isNull();
-            assertThat(spool.findings()).singleElement().asString().contains("damaged");
+            assertThat(spool.recoveryWarnings()).singleElement().asString().contains("damaged");
         }
     }
 
@@ -222,20 +224,21 @@ class SpoolTest {
     void allFilesShareTheLimit() throws Exception {
         try (Spool spool = Spool.open(folder, new SpoolLimits(100, 1000))) {
             Generation generation = spool.beginCopy(OLD, 100);
-            assertThatThrownBy(() -> snapshot(generation).expect(101)).isInstanceOf(SpoolFullException.class);
+            assertThatThrownBy(() -> snapshot(generation).setExpectedLength(101))
+                    .isInstanceOf(SpoolFullException.class);
             snapshot(generation).append(Unpooled.wrappedBuffer(new byte[60]));
             assertThatThrownBy(() -> snapshot(generation).append(Unpooled.wrappedBuffer(new byte[41])))
                     .isInstanceOf(SpoolFullException.class)
                     .hasMessageContaining("60 of at most 100");
-            generation.snapshotComplete();
+            generation.markSnapshotComplete();
             append(generation, "x".repeat(24));
-            assertThat(spool.used()).isEqualTo(92);
+            assertThat(spool.usedBytes()).isEqualTo(92);
             assertThat(spool.hasRoom()).isFalse();
             assertThatThrownBy(() -> append(generation, "x".repeat(5))).isInstanceOf(SpoolFullException.class);
             generation.releaseSnapshot();
             assertThat(spool.hasRoom()).isTrue();
             append(generation, "x".repeat(5));
-            assertThat(generation.end()).isEqualTo(129);
+            assertThat(generation.endOffset()).isEqualTo(129);
         }
     }
 
@@ -243,7 +246,7 @@ class SpoolTest {
     void onlyOneMayHaveIt() throws Exception {
         String pid = Long.toString(ProcessHandle.current().pid());
         try (Spool spool = Spool.open(folder, LIMITS)) {
-            assertThat(spool.limit()).isEqualTo(100_000);
+            assertThat(spool.limitBytes()).isEqualTo(100_000);
             assertThatThrownBy(() -> Spool.open(folder, LIMITS))
                     .isInstanceOf(OperatorNeededException.class)
                     .hasMessageContaining("in use by process " + pid);

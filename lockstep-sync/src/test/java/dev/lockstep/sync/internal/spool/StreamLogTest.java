@@ -59,13 +59,13 @@ class StreamLogTest {
 
     @Test
     void anAppendAfterTheDeletionCreatesNoFile() throws Exception {
-        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        StreamLog log = StreamLog.create(folder, START, SEGMENT, space);
         append(log, 0, 10);
         log.delete();
 
         assertThatThrownBy(() -> append(log, 10, 10)).isInstanceOf(IOException.class);
         assertThat(folder).isEmptyDirectory();
-        assertThat(space.used()).isZero();
+        assertThat(space.usedBytes()).isZero();
     }
 
     private List<Path> files() throws IOException {
@@ -84,7 +84,7 @@ class StreamLogTest {
 
     @Test
     void whatIsAppendedIsReadFromAnywhere() throws Exception {
-        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        StreamLog log = StreamLog.create(folder, START, SEGMENT, space);
         Random random = new Random(2);
         int at = 0;
         while (at < bytes.length) {
@@ -100,15 +100,15 @@ class StreamLogTest {
         assertThat(files().size()).isGreaterThan(5);
         assertThat(read(log, START, 777)).isEqualTo(bytes);
         assertThat(read(log, START + 12_345, 100_000)).isEqualTo(expected(START + 12_345, log.end()));
-        assertThat(space.used()).isEqualTo(sizes(files()));
+        assertThat(space.usedBytes()).isEqualTo(sizes(files()));
         log.delete();
         assertThat(files()).isEmpty();
-        assertThat(space.used()).isZero();
+        assertThat(space.usedBytes()).isZero();
     }
 
     @Test
     void aReaderWaitsForWhatHasNotArrived() throws Exception {
-        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        StreamLog log = StreamLog.create(folder, START, SEGMENT, space);
         assertThat(log.read(START, ByteBuffer.allocate(10), 0)).isZero();
         assertThat(log.read(START, ByteBuffer.allocate(10), 1_000_000)).isZero();
         AtomicReference<Object> result = new AtomicReference<>();
@@ -132,7 +132,7 @@ class StreamLogTest {
 
     @Test
     void anInterruptedReaderDisturbsNobody() throws Exception {
-        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        StreamLog log = StreamLog.create(folder, START, SEGMENT, space);
         append(log, 0, 5000);
         Thread.currentThread().interrupt();
         assertThatThrownBy(() -> log.read(START, ByteBuffer.allocate(10), 0)).isInstanceOf(InterruptedException.class);
@@ -142,14 +142,14 @@ class StreamLogTest {
 
     @Test
     void whatIsReleasedIsGoneFileByFile() throws Exception {
-        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        StreamLog log = StreamLog.create(folder, START, SEGMENT, space);
         for (int i = 0; i < 100; i++) {
             append(log, 100 * i, 100);
         }
         log.release(START + 5_050);
         long start = log.start();
         assertThat(start).isGreaterThan(START + 4_000).isLessThanOrEqualTo(START + 5_050);
-        assertThat(space.used()).isEqualTo(sizes(files()));
+        assertThat(space.usedBytes()).isEqualTo(sizes(files()));
         assertThat(read(log, start, 1000)).isEqualTo(expected(start, START + 10_000));
         assertThatThrownBy(() -> log.read(start - 1, ByteBuffer.allocate(1), 0))
                 .hasMessageContaining("kept from offset " + start);
@@ -165,7 +165,7 @@ class StreamLogTest {
 
     @Test
     void aTornTailIsCutOffWhereverItIsTorn() throws Exception {
-        StreamLog log = StreamLog.begin(folder, START, 1 << 20, space);
+        StreamLog log = StreamLog.create(folder, START, 1 << 20, space);
         append(log, 0, 300);
         append(log, 300, 50);
         append(log, 350, 1);
@@ -178,9 +178,9 @@ class StreamLogTest {
             SpoolSpace used = new SpoolSpace(1 << 20);
             StreamLog again = StreamLog.reopen(folder, 1 << 20, used);
             assertThat(again.end()).as("%s bytes", length).isEqualTo(START + sound);
-            assertThat(again.findings()).as("%s bytes", length).hasSize(torn ? 1 : 0);
+            assertThat(again.recoveryWarnings()).as("%s bytes", length).hasSize(torn ? 1 : 0);
             assertThat(read(again, START, 64)).isEqualTo(expected(START, START + sound));
-            assertThat(used.used()).isEqualTo(Files.size(files().get(0)));
+            assertThat(used.usedBytes()).isEqualTo(Files.size(files().get(0)));
             append(again, sound, 500);
             assertThat(read(again, START, 1000)).isEqualTo(expected(START, START + sound + 500));
             again.close();
@@ -189,7 +189,7 @@ class StreamLogTest {
 
     @Test
     void aFlippedBitInTheLastFileIsFoundWhenItIsOpened() throws Exception {
-        StreamLog log = StreamLog.begin(folder, START, 1 << 20, space);
+        StreamLog log = StreamLog.create(folder, START, 1 << 20, space);
         append(log, 0, 300);
         append(log, 300, 200);
         log.close();
@@ -201,14 +201,14 @@ class StreamLogTest {
             StreamLog again = StreamLog.reopen(folder, 1 << 20, new SpoolSpace(1 << 20));
             int sound = at < 308 ? 0 : 300;
             assertThat(again.end()).as("byte %s", at).isEqualTo(START + sound);
-            assertThat(again.findings()).hasSize(1).first().asString().contains("offset " + (START + sound));
+            assertThat(again.recoveryWarnings()).hasSize(1).first().asString().contains("offset " + (START + sound));
             again.close();
         }
     }
 
     @Test
     void aFlippedBitInAnEarlierFileIsFoundWhenItIsRead() throws Exception {
-        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        StreamLog log = StreamLog.create(folder, START, SEGMENT, space);
         for (int i = 0; i < 50; i++) {
             append(log, 100 * i, 100);
         }
@@ -218,7 +218,7 @@ class StreamLogTest {
             channel.write(ByteBuffer.wrap(new byte[] {(byte) ~Files.readAllBytes(second)[600]}), 600);
         }
         StreamLog again = StreamLog.reopen(folder, SEGMENT, new SpoolSpace(1 << 20));
-        assertThat(again.findings()).isEmpty();
+        assertThat(again.recoveryWarnings()).isEmpty();
         assertThat(again.end()).isEqualTo(START + 5000);
         assertThatThrownBy(() -> read(again, START, 1000))
                 .isInstanceOf(IOException.class)
@@ -230,7 +230,7 @@ class StreamLogTest {
 
     @Test
     void aMissingFileIsAGapNobodyReadsOver() throws Exception {
-        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        StreamLog log = StreamLog.create(folder, START, SEGMENT, space);
         for (int i = 0; i < 50; i++) {
             append(log, 100 * i, 100);
         }
@@ -245,9 +245,9 @@ class StreamLogTest {
     @Test
     void withoutRoomNothingIsTakenAndNothingIsLost() throws Exception {
         SpoolSpace small = new SpoolSpace(10_000);
-        StreamLog log = StreamLog.begin(folder, START, SEGMENT, small);
+        StreamLog log = StreamLog.create(folder, START, SEGMENT, small);
         int at = 0;
-        while (small.used() + 508 <= 10_000) {
+        while (small.usedBytes() + 508 <= 10_000) {
             append(log, at, 500);
             at += 500;
         }
@@ -265,7 +265,7 @@ class StreamLogTest {
     @Test
     void reopenedAfterEveryStep() throws Exception {
         Random random = new Random(7);
-        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        StreamLog log = StreamLog.create(folder, START, SEGMENT, space);
         int at = 0;
         long released = START;
         for (int step = 0; step < 400; step++) {
@@ -285,7 +285,7 @@ class StreamLogTest {
                 assertThat(found.end()).isEqualTo(log.end());
                 found.close();
             }
-            assertThat(log.findings()).isEmpty();
+            assertThat(log.recoveryWarnings()).isEmpty();
             assertThat(log.end()).isEqualTo(START + at);
             assertThat(log.start()).isLessThanOrEqualTo(released);
             assertThat(read(log, log.start(), 333)).isEqualTo(expected(log.start(), START + at));

@@ -9,27 +9,28 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A table from the addresses that servers announce to those by which this process reaches them. The most exact entry counts.
+ * Maps the addresses that servers announce to those at which this process reaches them, as behind NAT. The most specific entry wins.
  *
- * @param entries the most exact first
+ * @param entries the most specific first
  */
 record AddressTranslation(List<Entry> entries) implements UnaryOperator<NodeAddress> {
 
-    private static final Pattern PLACE = Pattern.compile("(?:\\[([^\\]]+)]|([^:\\[\\]=]+))(?::(\\d{1,5}))?");
-    private static final String EXPECTED = "; expected ANNOUNCED=REACHED, several with commas between them, such as"
+    private static final Pattern HOST_AND_PORT = Pattern.compile("(?:\\[([^\\]]+)]|([^:\\[\\]=]+))(?::(\\d{1,5}))?");
+    private static final String FORMAT_HINT = "; expected ANNOUNCED=REACHED, several with commas between them, such as"
             + " 10.0.0.5:6379=localhost:7001, or *=localhost for all hosts and the same ports";
     private static final int ANY_PORT = 0;
     private static final String ANY_HOST = "*";
 
     /** A host with an optional port. */
-    private record Place(String host, int port) {
-        static Place parse(String text) {
-            Matcher matcher = PLACE.matcher(text.strip());
+    private record HostAndPort(String host, int port) {
+        static HostAndPort parse(String text) {
+            Matcher matcher = HOST_AND_PORT.matcher(text.strip());
             if (!matcher.matches()) {
-                throw new IllegalArgumentException("addressTranslation has '" + text + "' for an address" + EXPECTED);
+                throw new IllegalArgumentException(
+                        "addressTranslation has '" + text + "' for an address" + FORMAT_HINT);
             }
             String host = matcher.group(1) == null ? matcher.group(2) : matcher.group(1);
-            return new Place(
+            return new HostAndPort(
                     host,
                     matcher.group(3) == null
                             ? ANY_PORT
@@ -37,41 +38,41 @@ record AddressTranslation(List<Entry> entries) implements UnaryOperator<NodeAddr
         }
     }
 
-    private record Entry(Place announced, Place reached) {
-        boolean isFor(NodeAddress address) {
+    private record Entry(HostAndPort announced, HostAndPort reached) {
+        boolean matches(NodeAddress address) {
             return (announced.host.equals(ANY_HOST) || announced.host.equalsIgnoreCase(address.host()))
                     && (announced.port == ANY_PORT || announced.port == address.port());
         }
 
-        /** Smaller for those that fit fewer addresses. */
-        int width() {
+        /** Lower for more specific entries. */
+        int wildcardRank() {
             return (announced.host.equals(ANY_HOST) ? 2 : 0) + (announced.port == ANY_PORT ? 1 : 0);
         }
     }
 
-    /** @throws IllegalArgumentException if the text is no such table, with what was expected */
+    /** @throws IllegalArgumentException if the text is not a comma-separated list of {@code ANNOUNCED=REACHED} */
     static AddressTranslation parse(String text) {
         List<Entry> entries = new ArrayList<>();
         for (String part : text.split(",", -1)) {
             String[] sides = part.split("=", -1);
             if (sides.length != 2) {
-                throw new IllegalArgumentException("addressTranslation has the entry '" + part + "'" + EXPECTED);
+                throw new IllegalArgumentException("addressTranslation has the entry '" + part + "'" + FORMAT_HINT);
             }
-            Entry entry = new Entry(Place.parse(sides[0]), Place.parse(sides[1]));
+            Entry entry = new Entry(HostAndPort.parse(sides[0]), HostAndPort.parse(sides[1]));
             if (entry.reached.host.equals(ANY_HOST)) {
-                throw new IllegalArgumentException("addressTranslation has * after the =" + EXPECTED);
+                throw new IllegalArgumentException("addressTranslation has * after the =" + FORMAT_HINT);
             }
             entries.add(entry);
         }
-        entries.sort(Comparator.comparingInt(Entry::width));
+        entries.sort(Comparator.comparingInt(Entry::wildcardRank));
         return new AddressTranslation(List.copyOf(entries));
     }
 
     @Override
     public NodeAddress apply(NodeAddress announced) {
         for (Entry entry : entries) {
-            if (entry.isFor(announced)) {
-                Place reached = entry.reached;
+            if (entry.matches(announced)) {
+                HostAndPort reached = entry.reached;
                 return new NodeAddress(reached.host, reached.port == ANY_PORT ? announced.port() : reached.port);
             }
         }

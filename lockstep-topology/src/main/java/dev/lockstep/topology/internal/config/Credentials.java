@@ -16,10 +16,10 @@ import reactor.core.scheduler.Schedulers;
 /**
  * Gives the user and password for each new connection. Only this class calls Lettuce's reactive provider, which Lettuce 8 removes.
  *
- * @param isForeign whether the application wrote the provider, which may then fail or never answer
+ * @param isApplicationProvided whether the application wrote the provider, which may then fail or never answer
  */
 @SuppressWarnings("deprecation") // the oldest supported Lettuce has no replacement
-public record Credentials(RedisCredentialsProvider provider, boolean isForeign) {
+public record Credentials(RedisCredentialsProvider provider, boolean isApplicationProvided) {
 
     /** The application's provider gave no credentials. It has no cause, because messages show the innermost exception. */
     public static final class Failure extends RedisConnectionException {
@@ -38,18 +38,18 @@ public record Credentials(RedisCredentialsProvider provider, boolean isForeign) 
                 false);
     }
 
-    /** Reads on a thread that may wait: event loops ask, and the file may be on another machine. */
+    /** Reads the file off the calling event loop, since the read may block, for example on a network file system. */
     static Credentials from(PasswordFile file) {
         return new Credentials(
                 () -> file.mayChange()
                         ? Mono.fromCallable(file::read).subscribeOn(Schedulers.boundedElastic())
-                        : Mono.just(file.known()),
+                        : Mono.just(file.cached()),
                 false);
     }
 
     /** Redis 5 and proxies refuse an AUTH that names a user, also the default one. HELLO names that user by itself. */
     Credentials withoutDefaultUser() {
-        if (isForeign) {
+        if (isApplicationProvided) {
             return this;
         }
         return provider instanceof StaticCredentialsProvider fixed
@@ -58,16 +58,18 @@ public record Credentials(RedisCredentialsProvider provider, boolean isForeign) 
                 : new Credentials(() -> provider.resolveCredentials().map(Credentials::withoutDefaultUser), false);
     }
 
-    private static RedisCredentials withoutDefaultUser(RedisCredentials given) {
-        return "default".equals(given.getUsername()) ? RedisCredentials.just(null, given.getPassword()) : given;
+    private static RedisCredentials withoutDefaultUser(RedisCredentials credentials) {
+        return "default".equals(credentials.getUsername())
+                ? RedisCredentials.just(null, credentials.getPassword())
+                : credentials;
     }
 
-    public static Credentials foreign(RedisCredentialsProvider provider) {
+    public static Credentials fromApplication(RedisCredentialsProvider provider) {
         return new Credentials(provider, true);
     }
 
     /** Whether the provider keeps sending new credentials. Lettuce then logs in again on each open connection. */
-    boolean areRenewed() {
+    boolean supportsStreaming() {
         try {
             return provider.supportsStreaming();
         } catch (NoSuchMethodError e) {
@@ -76,41 +78,45 @@ public record Credentials(RedisCredentialsProvider provider, boolean isForeign) 
     }
 
     /** A provider that answers or fails before the connection times out, so that the error names it and not the server. */
-    public RedisCredentialsProvider within(Duration connectTimeout) {
-        return isForeign ? new Bounded(provider, connectTimeout.multipliedBy(9).dividedBy(10)) : provider;
+    public RedisCredentialsProvider withTimeout(Duration connectTimeout) {
+        return isApplicationProvided
+                ? new TimeLimitedProvider(
+                        provider, connectTimeout.multipliedBy(9).dividedBy(10))
+                : provider;
     }
 
     public CompletableFuture<RedisCredentials> resolve(Duration connectTimeout) {
-        return within(connectTimeout).resolveCredentials().toFuture();
+        return withTimeout(connectTimeout).resolveCredentials().toFuture();
     }
 
     RedisURI.Builder addTo(RedisURI.Builder uri, Duration connectTimeout) {
-        return uri.withAuthentication(within(connectTimeout));
+        return uri.withAuthentication(withTimeout(connectTimeout));
     }
 
     /** Connections to this URI authenticate only when they open. */
-    public static void neverRenew(RedisURI uri) {
+    public static void disableRenewal(RedisURI uri) {
         RedisCredentialsProvider provider = uri.getCredentialsProvider();
         uri.setCredentialsProvider(() -> provider.resolveCredentials());
     }
 
-    private record Bounded(RedisCredentialsProvider provider, Duration patience) implements RedisCredentialsProvider {
+    private record TimeLimitedProvider(RedisCredentialsProvider provider, Duration timeout)
+            implements RedisCredentialsProvider {
 
         @Override
         public Mono<RedisCredentials> resolveCredentials() {
             return Mono.defer(provider::resolveCredentials)
-                    .timeout(patience)
+                    .timeout(timeout)
                     .onErrorMap(this::failure)
                     .switchIfEmpty(Mono.error(() -> new Failure("the provider of credentials gave none")));
         }
 
-        private Failure failure(Throwable why) {
+        private Failure failure(Throwable cause) {
             Failure failure = new Failure(
-                    why instanceof TimeoutException
-                            ? "the provider of credentials gave none within " + patience.toMillis()
+                    cause instanceof TimeoutException
+                            ? "the provider of credentials gave none within " + timeout.toMillis()
                                     + " ms; have it keep them, or give a longer connectTimeout"
-                            : "the provider of credentials failed (" + why + ")");
-            failure.addSuppressed(why);
+                            : "the provider of credentials failed (" + cause + ")");
+            failure.addSuppressed(cause);
             return failure;
         }
 

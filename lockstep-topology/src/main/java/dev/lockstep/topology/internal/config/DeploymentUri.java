@@ -58,8 +58,9 @@ public record DeploymentUri(String uri) {
             "keyPasswordFile",
             "verifyPeer");
 
-    private static final String FORMS = "redis://host:6379, redis-sentinel://host:26379,host:26379#mymaster or"
-            + " redis-cluster://host:6379 (rediss… for TLS; valkey… is the same)";
+    private static final String EXPECTED_FORMATS =
+            "redis://host:6379, redis-sentinel://host:26379,host:26379#mymaster or"
+                    + " redis-cluster://host:6379 (rediss… for TLS; valkey… is the same)";
 
     /** The content of a URI: a filled builder, and the settings for which the builder has no public setter. */
     public record Parsed(
@@ -69,17 +70,18 @@ public record DeploymentUri(String uri) {
             Supplier<@Nullable String> keyPassword,
             boolean hasReaderEndpoint) {}
 
-    public Parsed read(Map<String, String> environment) {
+    public Parsed parse(Map<String, String> environment) {
         int colon = uri.indexOf("://");
         String scheme = colon < 0 ? "" : uri.substring(0, colon).toLowerCase(Locale.ROOT);
-        Matcher kind = SCHEME.matcher(scheme);
-        if (!kind.matches()) {
-            throw bad((colon < 0 ? "it has no scheme" : "its scheme is " + printable(scheme)) + "; expected " + FORMS);
+        Matcher schemeMatcher = SCHEME.matcher(scheme);
+        if (!schemeMatcher.matches()) {
+            throw invalidUri((colon < 0 ? "it has no scheme" : "its scheme is " + printable(scheme)) + "; expected "
+                    + EXPECTED_FORMATS);
         }
-        boolean tls = !kind.group(1).isEmpty();
-        Deployment.Mode mode = kind.group(2) == null
+        boolean tls = !schemeMatcher.group(1).isEmpty();
+        Deployment.Mode mode = schemeMatcher.group(2) == null
                 ? Deployment.Mode.STANDALONE
-                : Deployment.Mode.valueOf(kind.group(2).toUpperCase(Locale.ROOT));
+                : Deployment.Mode.valueOf(schemeMatcher.group(2).toUpperCase(Locale.ROOT));
 
         String rest = uri.substring(colon + 3);
         String fragment = after(rest, '#');
@@ -88,56 +90,61 @@ public record DeploymentUri(String uri) {
         String path = after(location, '/');
         String authority = before(location, '/');
         int at = authority.lastIndexOf('@');
-        Set<String> names = names(query);
-        // With such a password the path and the host would be pieces of it, and messages would quote both.
-        if ((path + fragment + (OPTIONS.containsAll(names) ? "" : query)).indexOf('@') >= 0) {
-            throw bad("a password seems to contain one of / ? #; write these as %2F, %3F, %23");
+        Set<String> optionNames = optionNames(query);
+        // An @ here suggests a password with an unescaped delimiter. Host and path would be pieces of it, and error
+        // messages would leak them.
+        if ((path + fragment + (OPTIONS.containsAll(optionNames) ? "" : query)).indexOf('@') >= 0) {
+            throw invalidUri("a password seems to contain one of / ? #; write these as %2F, %3F, %23");
         }
 
         Deployment.Builder builder = Deployment.builder(mode);
-        List<NodeAddress> seeds = hosts(authority.substring(at + 1), mode == Deployment.Mode.SENTINEL ? 26379 : 6379);
+        List<NodeAddress> seeds =
+                parseHosts(authority.substring(at + 1), mode == Deployment.Mode.SENTINEL ? 26379 : 6379);
         if (mode == Deployment.Mode.STANDALONE && seeds.size() > 1) {
             throw new IllegalArgumentException(
                     "redis:// takes one server, but " + seeds.size()
                             + " are given; use redis-sentinel:// for sentinels, redis-cluster:// for a cluster, or the option readerEndpoint");
         }
-        Map<String, String> options = options(query);
+        Map<String, String> options = parseOptions(query);
         builder.seeds(seeds);
         String reader = options.get("readerEndpoint");
         if (reader != null && mode != Deployment.Mode.STANDALONE) {
-            throw bad("readerEndpoint is only for redis://; sentinels and clusters name their replicas themselves");
+            throw invalidUri(
+                    "readerEndpoint is only for redis://; sentinels and clusters name their replicas themselves");
         }
         if (reader != null) {
-            List<NodeAddress> readers = hosts(reader, seeds.get(0).port());
+            List<NodeAddress> readers = parseHosts(reader, seeds.get(0).port());
             builder.seeds(
                     Stream.concat(seeds.stream(), readers.stream()).distinct().toList());
         }
-        Login login = credentials(at < 0 ? null : authority.substring(0, at), options, environment);
-        Login sentinelLogin = sentinelCredentials(mode, options, environment);
-        primaryAndDatabase(builder, mode, path, decoded(fragment, "#name"), options.get("sentinelMasterId"));
-        builder.timeout(duration(options, "timeout", TimeoutDefaults.TIMEOUT));
+        Login login = applyCredentials(at < 0 ? null : authority.substring(0, at), options, environment);
+        Login sentinelLogin = applySentinelCredentials(mode, options, environment);
+        applyPrimaryNameAndDatabase(
+                builder, mode, path, percentDecode(fragment, "#name"), options.get("sentinelMasterId"));
+        builder.timeout(parseDuration(options, "timeout", TimeoutDefaults.TIMEOUT));
         if (options.containsKey("socketTimeout")) {
-            builder.socketTimeout(duration(options, "socketTimeout", TimeoutDefaults.SOCKET_TIMEOUT));
+            builder.socketTimeout(parseDuration(options, "socketTimeout", TimeoutDefaults.SOCKET_TIMEOUT));
         }
         if (options.containsKey("connectTimeout")) {
-            builder.connectTimeout(duration(options, "connectTimeout", TimeoutDefaults.CONNECT_TIMEOUT));
+            builder.connectTimeout(parseDuration(options, "connectTimeout", TimeoutDefaults.CONNECT_TIMEOUT));
         }
-        builder.holdWhenIsolated(yes("holdWhenIsolated", options.getOrDefault("holdWhenIsolated", "no")));
+        builder.holdWhenIsolated(parseBoolean("holdWhenIsolated", options.getOrDefault("holdWhenIsolated", "no")));
         builder.clientName(options.get("clientName"));
         if (options.containsKey("addressTranslation")) {
             builder.addressTranslation(AddressTranslation.parse(options.get("addressTranslation")));
         }
-        encryption(builder, tls, options);
+        applyTls(builder, tls, options);
         return new Parsed(builder, login, sentinelLogin, keyPassword(options), reader != null);
     }
 
-    private Login credentials(@Nullable String userInfo, Map<String, String> options, Map<String, String> environment) {
+    private Login applyCredentials(
+            @Nullable String userInfo, Map<String, String> options, Map<String, String> environment) {
         String user = null;
         String password = null;
         if (userInfo != null && !userInfo.isEmpty()) {
             int colon = userInfo.indexOf(':');
-            user = colon <= 0 ? null : decoded(userInfo.substring(0, colon), "user");
-            password = decoded(userInfo.substring(colon + 1), "password");
+            user = colon <= 0 ? null : percentDecode(userInfo.substring(0, colon), "user");
+            password = percentDecode(userInfo.substring(colon + 1), "password");
             // user:@host names a user whose password comes from elsewhere
             password = password == null || password.isEmpty() ? null : password;
         }
@@ -147,18 +154,18 @@ public record DeploymentUri(String uri) {
         } else if (password == null) {
             return loginFromFile(user, "passwordFile", file);
         } else {
-            throw bad(
+            throw invalidUri(
                     "it has both a password and passwordFile; give one of them. To name only a user, write user:@host");
         }
     }
 
-    private Login sentinelCredentials(
+    private Login applySentinelCredentials(
             Deployment.Mode mode, Map<String, String> options, Map<String, String> environment) {
         String user = options.get("sentinelUsername");
         String password = options.get("sentinelPassword");
         Path file = secretPath("sentinelPasswordFile", options);
         if (file != null) {
-            onlyOne(password, "sentinelPassword");
+            rejectInlineSecret(password, "sentinelPassword");
             return loginFromFile(user, "sentinelPasswordFile", file);
         } else if (password == null && mode == Deployment.Mode.SENTINEL) {
             // Charts and images for Sentinel use this variable; redis-cli has none for a sentinel.
@@ -169,9 +176,9 @@ public record DeploymentUri(String uri) {
         }
     }
 
-    private static void onlyOne(@Nullable String value, String name) {
+    private static void rejectInlineSecret(@Nullable String value, String name) {
         if (value != null) {
-            throw bad("it has both " + name + " and " + name + "File; give one of them");
+            throw invalidUri("it has both " + name + " and " + name + "File; give one of them");
         }
     }
 
@@ -189,7 +196,7 @@ public record DeploymentUri(String uri) {
         return Login.of(user, secretFile(option, file), Files.isRegularFile(file));
     }
 
-    private void primaryAndDatabase(
+    private void applyPrimaryNameAndDatabase(
             Deployment.Builder builder,
             Deployment.Mode mode,
             String path,
@@ -197,7 +204,7 @@ public record DeploymentUri(String uri) {
             @Nullable String option) {
         List<String> segments = new ArrayList<>();
         for (String segment : path.split("/", -1)) {
-            String text = decoded(segment, "path");
+            String text = percentDecode(segment, "path");
             if (text != null && !text.isEmpty()) {
                 segments.add(text);
             }
@@ -211,7 +218,7 @@ public record DeploymentUri(String uri) {
         }
         if (segments.size() > 1
                 || (!segments.isEmpty() && !NUMBER.matcher(segments.get(0)).matches())) {
-            throw bad("its path is not /number of a database"
+            throw invalidUri("its path is not /number of a database"
                     + (mode == Deployment.Mode.SENTINEL ? ", /name or /name/number" : ""));
         }
         if (!segments.isEmpty()) {
@@ -220,7 +227,7 @@ public record DeploymentUri(String uri) {
         for (String other : new String[] {fragment, option}) {
             if (other != null && !other.isEmpty()) {
                 if (name != null && !name.equals(other)) {
-                    throw bad("it names two primaries, " + name + " and " + other + "; give one");
+                    throw invalidUri("it names two primaries, " + name + " and " + other + "; give one");
                 }
                 name = other;
             }
@@ -228,49 +235,50 @@ public record DeploymentUri(String uri) {
         builder.primaryName(name);
     }
 
-    private List<NodeAddress> hosts(String text, int defaultPort) {
+    private List<NodeAddress> parseHosts(String text, int defaultPort) {
         List<NodeAddress> hosts = new ArrayList<>();
         for (String part : text.split(",", -1)) {
-            hosts.add(host(part.strip(), defaultPort));
+            hosts.add(parseHost(part.strip(), defaultPort));
         }
         return hosts;
     }
 
-    private NodeAddress host(String text, int defaultPort) {
+    private NodeAddress parseHost(String text, int defaultPort) {
         String host;
         String port;
         if (text.startsWith("[")) {
             int end = text.indexOf(']');
             if (end < 0 || (end + 1 < text.length() && text.charAt(end + 1) != ':')) {
-                throw bad("an IPv6 address in it has no closing bracket or no colon after it; expected [::1]:6379");
+                throw invalidUri(
+                        "an IPv6 address in it has no closing bracket or no colon after it; expected [::1]:6379");
             }
             host = text.substring(1, end);
             port = end + 1 < text.length() ? text.substring(end + 2) : "";
         } else {
             int colon = text.indexOf(':');
             if (colon >= 0 && colon != text.lastIndexOf(':')) {
-                throw bad("a host in it has more than one colon; write IPv6 addresses in brackets: [::1]:6379");
+                throw invalidUri("a host in it has more than one colon; write IPv6 addresses in brackets: [::1]:6379");
             }
             host = before(text, ':');
             port = after(text, ':');
         }
         if (host.isEmpty()) {
-            throw bad("a host in it is empty; expected " + FORMS);
+            throw invalidUri("a host in it is empty; expected " + EXPECTED_FORMATS);
         }
         if (!port.isEmpty() && !NUMBER.matcher(port).matches()) {
-            throw bad("the port of host " + printable(host) + " is not a number from 1 to 65535");
+            throw invalidUri("the port of host " + printable(host) + " is not a number from 1 to 65535");
         }
         return new NodeAddress(host, port.isEmpty() ? defaultPort : Integer.parseInt(port));
     }
 
-    private static Set<String> names(String query) {
+    private static Set<String> optionNames(String query) {
         return Arrays.stream(query.split("&", -1))
                 .filter(part -> !part.isEmpty())
                 .map(part -> before(part, '='))
                 .collect(Collectors.toSet());
     }
 
-    private Map<String, String> options(String query) {
+    private Map<String, String> parseOptions(String query) {
         Map<String, String> options = new LinkedHashMap<>();
         for (String part : query.split("&", -1)) {
             if (part.isEmpty()) {
@@ -278,27 +286,28 @@ public record DeploymentUri(String uri) {
             }
             String name = before(part, '=');
             if (!OPTIONS.contains(name)) {
-                throw bad("it has an unknown option " + printable(name) + "; known are " + String.join(", ", OPTIONS));
+                throw invalidUri(
+                        "it has an unknown option " + printable(name) + "; known are " + String.join(", ", OPTIONS));
             }
-            String value = decoded(after(part, '='), name);
+            String value = percentDecode(after(part, '='), name);
             if (value == null || value.isEmpty()) {
-                throw bad("its option " + name + " has no value");
+                throw invalidUri("its option " + name + " has no value");
             }
             if (options.put(name, value) != null) {
-                throw bad("its option " + name + " is given twice");
+                throw invalidUri("its option " + name + " is given twice");
             }
         }
         return options;
     }
 
-    private Duration duration(Map<String, String> options, String name, Duration otherwise) {
+    private Duration parseDuration(Map<String, String> options, String name, Duration defaultValue) {
         String text = options.get(name);
         if (text == null) {
-            return otherwise;
+            return defaultValue;
         }
         Matcher matcher = DURATION.matcher(text);
         if (!matcher.matches() || matcher.group(1).chars().allMatch(c -> c == '0')) {
-            throw bad("its option " + name + " is " + printable(text)
+            throw invalidUri("its option " + name + " is " + printable(text)
                     + "; expected a number above zero with a unit of ms, s, m or h, such as 250ms");
         }
         long number = Long.parseLong(matcher.group(1));
@@ -310,19 +319,19 @@ public record DeploymentUri(String uri) {
         };
     }
 
-    private void encryption(Deployment.Builder builder, boolean tls, Map<String, String> options) {
-        String choice = options.get("sentinelTls");
-        boolean sentinelTls = choice == null ? tls : yes("sentinelTls", choice);
-        Tls settings = tls || sentinelTls ? tls(options) : null;
+    private void applyTls(Deployment.Builder builder, boolean tls, Map<String, String> options) {
+        String sentinelTlsOption = options.get("sentinelTls");
+        boolean sentinelTls = sentinelTlsOption == null ? tls : parseBoolean("sentinelTls", sentinelTlsOption);
+        Tls settings = tls || sentinelTls ? parseTls(options) : null;
         if (settings == null) {
             for (String option : options.keySet()) {
                 if (TLS_OPTIONS.contains(option)) {
-                    throw bad("its option " + option + " is about TLS, but its scheme is not; use rediss…://");
+                    throw invalidUri("its option " + option + " is about TLS, but its scheme is not; use rediss…://");
                 }
             }
         }
         builder.tls(tls ? settings : null);
-        if (choice != null) {
+        if (sentinelTlsOption != null) {
             builder.sentinelTls(sentinelTls ? settings : null);
         }
     }
@@ -331,26 +340,26 @@ public record DeploymentUri(String uri) {
         String password = options.get("keyPassword");
         Path file = secretPath("keyPasswordFile", options);
         if (file != null) {
-            onlyOne(password, "keyPassword");
+            rejectInlineSecret(password, "keyPassword");
         }
         if ((password != null || file != null) && !options.containsKey("keyFile")) {
-            throw bad("it has the password of a key, but no keyFile");
+            throw invalidUri("it has the password of a key, but no keyFile");
         }
         return file == null ? () -> password : secretFile("keyPasswordFile", file)::read;
     }
 
-    private static boolean yes(String option, String text) {
+    private static boolean parseBoolean(String option, String text) {
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "yes", "true", "on", "1" -> true;
             case "no", "false", "off", "0" -> false;
-            default -> throw bad("its option " + option + " is " + printable(text) + "; expected yes or no");
+            default -> throw invalidUri("its option " + option + " is " + printable(text) + "; expected yes or no");
         };
     }
 
-    private static Tls tls(Map<String, String> options) {
+    private static Tls parseTls(Map<String, String> options) {
         String verify = options.getOrDefault("verifyPeer", "full").toUpperCase(Locale.ROOT);
         if (!Set.of("FULL", "CA", "NONE").contains(verify)) {
-            throw bad("its option verifyPeer is " + printable(verify) + "; expected full, ca or none");
+            throw invalidUri("its option verifyPeer is " + printable(verify) + "; expected full, ca or none");
         }
         return new Tls(
                 SslVerifyMode.valueOf(verify),
@@ -372,7 +381,7 @@ public record DeploymentUri(String uri) {
         }
     }
 
-    private @Nullable String decoded(String text, String part) {
+    private @Nullable String percentDecode(String text, String part) {
         if (text.isEmpty()) {
             return null;
         }
@@ -385,7 +394,8 @@ public record DeploymentUri(String uri) {
                 int high = i + 2 < bytes.length ? Character.digit(bytes[i + 1], 16) : -1;
                 int low = i + 2 < bytes.length ? Character.digit(bytes[i + 2], 16) : -1;
                 if (high < 0 || low < 0) {
-                    throw bad("a % in its " + part + " is not followed by two hexadecimal digits; write % as %25");
+                    throw invalidUri(
+                            "a % in its " + part + " is not followed by two hexadecimal digits; write % as %25");
                 }
                 out[length++] = (byte) (high << 4 | low);
                 i += 2;
@@ -412,11 +422,11 @@ public record DeploymentUri(String uri) {
         return "'" + (clean.length() > 60 ? clean.substring(0, 60) + "…" : clean) + "'";
     }
 
-    private static IllegalArgumentException bad(String why) {
-        return new IllegalArgumentException("The deployment URI cannot be read: " + why);
+    private static IllegalArgumentException invalidUri(String reason) {
+        return new IllegalArgumentException("The deployment URI cannot be read: " + reason);
     }
 
-    public static String print(Deployment deployment, Login login, Login sentinelLogin) {
+    public static String format(Deployment deployment, Login login, Login sentinelLogin) {
         StringBuilder text = new StringBuilder(deployment.tls() == null ? "redis" : "rediss");
         if (deployment.mode() != Deployment.Mode.STANDALONE) {
             text.append('-').append(deployment.mode().name().toLowerCase(Locale.ROOT));
@@ -433,9 +443,9 @@ public record DeploymentUri(String uri) {
             text.append('/').append(deployment.database());
         }
         StringJoiner options = new StringJoiner("&", "?", "").setEmptyValue("");
-        add(options, "timeout", deployment.timeout(), TimeoutDefaults.TIMEOUT);
-        add(options, "socketTimeout", deployment.socketTimeout(), TimeoutDefaults.SOCKET_TIMEOUT);
-        add(options, "connectTimeout", deployment.connectTimeout(), TimeoutDefaults.CONNECT_TIMEOUT);
+        addIfNotDefault(options, "timeout", deployment.timeout(), TimeoutDefaults.TIMEOUT);
+        addIfNotDefault(options, "socketTimeout", deployment.socketTimeout(), TimeoutDefaults.SOCKET_TIMEOUT);
+        addIfNotDefault(options, "connectTimeout", deployment.connectTimeout(), TimeoutDefaults.CONNECT_TIMEOUT);
         if (sentinelLogin.hasPassword()) {
             if (deployment.sentinelUsername() != null) {
                 options.add("sentinelUsername=" + deployment.sentinelUsername());
@@ -458,8 +468,8 @@ public record DeploymentUri(String uri) {
         return text.toString();
     }
 
-    private static void add(StringJoiner options, String name, Duration value, Duration usual) {
-        if (!value.equals(usual)) {
+    private static void addIfNotDefault(StringJoiner options, String name, Duration value, Duration defaultValue) {
+        if (!value.equals(defaultValue)) {
             options.add(name + "=" + value.toMillis() + "ms");
         }
     }

@@ -8,12 +8,12 @@ import org.jspecify.annotations.Nullable;
  *
  * @param username null: the default user, or the user that the provider names
  * @param password as it is known when the deployment is made; null: none is sent, or the provider gives it
- * @param asked the provider for each new connection; null: the fixed user and password count
+ * @param provider the provider for each new connection; null: the fixed user and password count
  */
 public record Login(
         @Nullable String username,
         @Nullable String password,
-        @Nullable Credentials asked) {
+        @Nullable Credentials provider) {
 
     public static final Login NONE = new Login(null, null, null);
 
@@ -23,24 +23,24 @@ public record Login(
         return new Login(username, passwords.password(), Credentials.from(passwords));
     }
 
-    public boolean isGiven() {
+    public boolean isConfigured() {
         return username != null || hasPassword();
     }
 
     public boolean hasPassword() {
-        return password != null || asked != null;
+        return password != null || provider != null;
     }
 
     /** Whether the provider keeps sending new credentials for open connections. */
     public boolean isRenewed() {
-        return asked != null && asked.areRenewed();
+        return provider != null && provider.supportsStreaming();
     }
 
     public Credentials credentials() {
-        return asked != null ? asked : Credentials.fixed(username, password);
+        return provider != null ? provider : Credentials.fixed(username, password);
     }
 
-    /** See {@link Credentials#withoutDefaultUser}. */
+    /** A copy that omits the user name {@code default} from AUTH, which Redis 5 and proxies reject. */
     public Login withoutDefaultUser() {
         return hasPassword() ? new Login(username, password, credentials().withoutDefaultUser()) : this;
     }

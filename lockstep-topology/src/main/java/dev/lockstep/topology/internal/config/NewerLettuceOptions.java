@@ -16,11 +16,11 @@ final class NewerLettuceOptions {
 
     static void applyTo(ClientOptions.Builder options) {
         // This queue only helps to remove commands from the middle, which Lockstep never does.
-        ifKnown(() -> options.useHashIndexQueue(false));
-        ifKnown(() -> options.maintNotificationsConfig(MaintNotificationsConfig.disabled()));
+        applyIfSupported(() -> options.useHashIndexQueue(false));
+        applyIfSupported(() -> options.maintNotificationsConfig(MaintNotificationsConfig.disabled()));
     }
 
-    private static void ifKnown(Runnable setting) {
+    private static void applyIfSupported(Runnable setting) {
         try {
             setting.run();
         } catch (LinkageError e) {

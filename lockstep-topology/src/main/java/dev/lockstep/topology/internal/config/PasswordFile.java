@@ -18,7 +18,7 @@ final class PasswordFile {
     private final SecretFile file;
     private final boolean mayChange;
     private volatile String password;
-    private volatile @Nullable String warned;
+    private volatile @Nullable String lastWarning;
 
     /** @throws IllegalArgumentException if the file has no password */
     PasswordFile(@Nullable String username, SecretFile file, boolean mayChange) {
@@ -40,18 +40,18 @@ final class PasswordFile {
     RedisCredentials read() {
         try {
             password = file.read();
-            warned = null;
+            lastWarning = null;
         } catch (IllegalArgumentException e) {
-            String why = String.valueOf(e.getMessage());
-            if (!why.equals(warned)) {
-                warned = why;
-                LOG.warn("{}. Lockstep keeps the previous password", why);
+            String message = String.valueOf(e.getMessage());
+            if (!message.equals(lastWarning)) {
+                lastWarning = message;
+                LOG.warn("{}. Lockstep keeps the previous password", message);
             }
         }
-        return known();
+        return cached();
     }
 
-    RedisCredentials known() {
+    RedisCredentials cached() {
         return RedisCredentials.just(username, password.toCharArray());
     }
 }

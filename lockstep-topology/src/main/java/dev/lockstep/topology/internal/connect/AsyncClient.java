@@ -23,15 +23,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 
 /**
- * A Lettuce client whose connections have no {@code sync()}. Lettuce builds that proxy of a thousand methods with the first connection,
- * even if it is never used. This takes most of a second of processor time while the process starts.
+ * A Lettuce client whose connections have no {@code sync()}. Lettuce builds that dynamic proxy of a thousand methods with the first
+ * connection, even if it is never used, which costs most of a second of CPU time at startup.
  *
- * <p>It knows the event loop of each connection, so that a watcher can tell a silent server from a stalled thread. It is not final,
- * since the client's simulation replaces its sockets.
+ * <p>It also records each connection's event loop, so that callers can distinguish an unresponsive server from a stalled thread. Not final,
+ * because simulation tests replace its sockets.
  */
 public class AsyncClient extends LentClient {
 
-    /** By connection, also by one that is still being opened. Guarded by itself. */
+    /** The event loop of each connection, including those still connecting. Guarded by itself. */
     private final Map<Object, EventLoop> eventLoops = new WeakHashMap<>();
 
     public AsyncClient(ClientResources resources) {
@@ -57,15 +57,16 @@ public class AsyncClient extends LentClient {
     }
 
     /** A future that is done when each event loop of this client has run a task, or has ended. */
-    public CompletableFuture<Void> round() {
+    public CompletableFuture<Void> pingEventLoops() {
         Set<EventLoop> used;
         synchronized (eventLoops) {
             used = Set.copyOf(eventLoops.values());
         }
-        return CompletableFuture.allOf(used.stream().map(AsyncClient::pass).toArray(CompletableFuture<?>[]::new));
+        return CompletableFuture.allOf(
+                used.stream().map(AsyncClient::runEmptyTask).toArray(CompletableFuture<?>[]::new));
     }
 
-    private static CompletableFuture<Void> pass(EventLoop eventLoop) {
+    private static CompletableFuture<Void> runEmptyTask(EventLoop eventLoop) {
         try {
             return CompletableFuture.runAsync(() -> {}, eventLoop);
         } catch (RejectedExecutionException ended) {

@@ -3,11 +3,11 @@ package dev.lockstep.topology.internal.connect;
 import dev.lockstep.topology.Deployment;
 
 /**
- * How Lockstep connects to a server: as to a sentinel or a data node, with or without TLS. Error messages depend on it.
+ * The kind of a connection, used to word its error messages: to a sentinel or a data node, with or without TLS.
  *
- * @param otherwise what to write for the opposite of {@code tls}
+ * @param tlsMismatchHint advice on how to change the URI if the server expects the opposite of {@code tls}
  */
-public record ConnectionStyle(boolean sentinel, boolean tls, String otherwise) {
+public record ConnectionStyle(boolean sentinel, boolean tls, String tlsMismatchHint) {
     /* Sentinels and data nodes may differ in TLS. Lockstep contacts a data node only after a sentinel has answered. So the sentinels'
      * setting is right, and the advice must keep it. */
 
@@ -16,14 +16,14 @@ public record ConnectionStyle(boolean sentinel, boolean tls, String otherwise) {
         if (deployment.mode() != Deployment.Mode.SENTINEL) {
             return new ConnectionStyle(false, tls, tls ? "use redis…:// without the second s" : "use rediss…://");
         }
-        boolean sentinels = deployment.sentinelTls() != null;
+        boolean sentinelTls = deployment.sentinelTls() != null;
         String scheme = tls ? "use redis-sentinel://" : "use rediss-sentinel://";
-        String rest = tls != sentinels
+        String sentinelOption = tls != sentinelTls
                 ? " without sentinelTls"
-                : sentinels
+                : sentinelTls
                         ? " with sentinelTls=yes, since the sentinels have TLS"
                         : " with sentinelTls=no, since the sentinels have none";
-        return new ConnectionStyle(false, tls, scheme + rest);
+        return new ConnectionStyle(false, tls, scheme + sentinelOption);
     }
 
     public static ConnectionStyle toSentinel(Deployment deployment) {

@@ -4,7 +4,7 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.ErrorReplies;
-import dev.lockstep.topology.internal.Patience;
+import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.NestedMultiOutput;
@@ -14,123 +14,128 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens a watcher's connections to data nodes. It finds out whether the endpoint is a proxy that must not be greeted, as twemproxy, which
- * closes the connection at {@code HELLO}. Thread-safe.
+ * Opens a topology watcher's connections to data nodes. It detects proxies such as twemproxy that reject the handshake ({@code HELLO},
+ * {@code CLIENT}), and connects to them without it. Thread-safe.
  */
 public final class Dialer {
 
-    /* A load balancer without a server closes new connections too, and taking it for such a proxy would drop promises for good. So the
-     * proof is a connection that answers PING and then ends at the greeting, twice in a row. An endpoint that has taken the greeting
-     * once is never tried. */
+    /* A load balancer without a backend also closes new connections, and mistaking it for such a proxy would permanently disable client
+     * guarantees. So detection requires, twice in a row, a connection that answers PING and is then closed on a handshake command. An
+     * endpoint that has accepted the handshake once is never tested. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Dialer.class);
 
     private final AsyncClient client;
     private final UnaryOperator<Deployment> toCluster;
     private final UnaryOperator<Deployment> disableHandshake;
-    private volatile Deployment spoken;
-    private volatile boolean settled;
+    private volatile Deployment effectiveDeployment;
+    private volatile boolean detectionDone;
 
-    /** @param tries whether an endpoint may turn out to be such a proxy */
+    /** @param detectProxy whether an endpoint may turn out to be such a proxy */
     public Dialer(
             Deployment deployment,
             AsyncClient client,
-            boolean tries,
+            boolean detectProxy,
             UnaryOperator<Deployment> toCluster,
             UnaryOperator<Deployment> disableHandshake) {
         this.client = client;
         this.toCluster = toCluster;
         this.disableHandshake = disableHandshake;
-        this.spoken = deployment;
-        this.settled = !tries;
+        this.effectiveDeployment = deployment;
+        this.detectionDone = !detectProxy;
         client.setOptions(deployment.clientOptions());
         client.allowSlowHandshakes(deployment);
     }
 
-    /** The deployment with the settings that its endpoint takes. */
+    /** The deployment, with its settings adapted to the endpoint. */
     public Deployment deployment() {
-        return spoken;
+        return effectiveDeployment;
     }
 
     /** The endpoint has turned out to be a node of a Redis Cluster. */
-    public void becomeCluster() {
-        spoken = toCluster.apply(spoken);
+    public void switchToClusterMode() {
+        effectiveDeployment = toCluster.apply(effectiveDeployment);
     }
 
     public CompletableFuture<StatefulRedisConnection<String, String>> connect(NodeAddress address) {
-        if (settled) {
-            return open(spoken, address);
+        if (detectionDone) {
+            return open(effectiveDeployment, address);
         }
-        return open(spoken, address)
+        return open(effectiveDeployment, address)
                 .thenApply(connection -> {
-                    settled = true;
+                    detectionDone = true;
                     return connection;
                 })
-                .exceptionallyCompose(failure -> withoutGreeting(address, failure));
+                .exceptionallyCompose(failure -> retryWithoutHandshake(address, failure));
     }
 
-    private CompletableFuture<StatefulRedisConnection<String, String>> withoutGreeting(
+    private CompletableFuture<StatefulRedisConnection<String, String>> retryWithoutHandshake(
             NodeAddress address, Throwable failure) {
-        boolean refused = ErrorReplies.isNotOffered(ErrorReplies.of(failure));
-        if (!refused && !Problem.isClosing(failure)) {
+        boolean rejectedWithError = ErrorReplies.isUnsupported(ErrorReplies.of(failure));
+        if (!rejectedWithError && !Problem.isClosedDuringHandshake(failure)) {
             return CompletableFuture.failedFuture(failure);
         }
-        Deployment plain = disableHandshake.apply(spoken);
-        Deployment tried = plain.toBuilder().database(0).build();
-        return minds(tried, address, refused)
-                .thenCompose(once -> once ? minds(tried, address, refused) : CompletableFuture.completedFuture(false))
+        Deployment noHandshake = disableHandshake.apply(effectiveDeployment);
+        Deployment testSettings = noHandshake.toBuilder().database(0).build();
+        return testHandshakeRejected(testSettings, address, rejectedWithError)
+                .thenCompose(once -> once
+                        ? testHandshakeRejected(testSettings, address, rejectedWithError)
+                        : CompletableFuture.completedFuture(false))
                 // An error reply, such as one about the password, says more than a closed connection.
-                .exceptionallyCompose(
-                        why -> CompletableFuture.failedFuture(ErrorReplies.of(why) == null ? failure : why))
+                .exceptionallyCompose(testFailure ->
+                        CompletableFuture.failedFuture(ErrorReplies.of(testFailure) == null ? failure : testFailure))
                 .thenCompose(twice -> {
-                    if (!twice || settled) {
+                    if (!twice || detectionDone) {
                         return CompletableFuture.failedFuture(failure);
                     }
-                    spoken = plain;
+                    effectiveDeployment = noHandshake;
                     LOG.debug("{} rejects the handshake, and is treated as a proxy: no HELLO, CLIENT or INFO", address);
-                    settled = true;
+                    detectionDone = true;
                     return connect(address);
                 });
     }
 
-    /** Whether the endpoint answers PING, and minds a greeting. */
-    private CompletableFuture<Boolean> minds(Deployment plain, NodeAddress address, boolean refused) {
-        return open(plain, address).thenCompose(connection -> {
-            CompletableFuture<Boolean> minds = send(connection, "PING")
-                    .thenCompose(
-                            pong -> refused ? CompletableFuture.completedFuture(true) : endsAtGreeting(connection));
-            Patience.expect(
-                    minds,
-                    3 * plain.connectTimeout().toNanos(),
-                    Patience.on(client.eventLoopOf(connection)),
-                    () -> minds.complete(false));
-            return minds.whenComplete((result, failure) -> {
+    /** Tests on a new connection whether the endpoint answers PING but rejects the handshake. */
+    private CompletableFuture<Boolean> testHandshakeRejected(
+            Deployment noHandshake, NodeAddress address, boolean rejectedWithError) {
+        return open(noHandshake, address).thenCompose(connection -> {
+            CompletableFuture<Boolean> rejected = send(connection, "PING")
+                    .thenCompose(pong -> rejectedWithError
+                            ? CompletableFuture.completedFuture(true)
+                            : closesOnHandshake(connection));
+            StallAwareTimeout.start(
+                    rejected,
+                    3 * noHandshake.connectTimeout().toNanos(),
+                    StallAwareTimeout.schedulerOf(client.eventLoopOf(connection)),
+                    () -> rejected.complete(false));
+            return rejected.whenComplete((result, failure) -> {
                 CompletableFuture<Void> unused = connection.closeAsync();
             });
         });
     }
 
-    private static CompletableFuture<Boolean> endsAtGreeting(StatefulRedisConnection<String, String> connection) {
-        return endsAt(connection, "HELLO", "2")
-                .thenCompose(ended ->
-                        ended ? CompletableFuture.completedFuture(true) : endsAt(connection, "CLIENT", "GETNAME"));
+    private static CompletableFuture<Boolean> closesOnHandshake(StatefulRedisConnection<String, String> connection) {
+        return closesOn(connection, "HELLO", "2")
+                .thenCompose(closed ->
+                        closed ? CompletableFuture.completedFuture(true) : closesOn(connection, "CLIENT", "GETNAME"));
     }
 
-    private static CompletableFuture<Boolean> endsAt(
-            StatefulRedisConnection<String, String> connection, String... words) {
-        return send(connection, words).handle((reply, failure) -> failure != null && ErrorReplies.of(failure) == null);
+    private static CompletableFuture<Boolean> closesOn(
+            StatefulRedisConnection<String, String> connection, String... command) {
+        return send(connection, command)
+                .handle((reply, failure) -> failure != null && ErrorReplies.of(failure) == null);
     }
 
-    private static CompletableFuture<?> send(StatefulRedisConnection<String, String> connection, String... words) {
-        return AdminConnection.dispatch(connection.async(), new NestedMultiOutput<>(StringCodec.UTF8), words);
+    private static CompletableFuture<?> send(StatefulRedisConnection<String, String> connection, String... command) {
+        return AdminConnection.dispatch(connection.async(), new NestedMultiOutput<>(StringCodec.UTF8), command);
     }
 
-    /** Lettuce reads the client's options before {@code connectAsync} returns. */
+    /** Synchronized because it switches the shared client's options, which Lettuce reads before {@code connectAsync} returns. */
     private synchronized CompletableFuture<StatefulRedisConnection<String, String>> open(
-            Deployment as, NodeAddress address) {
-        if (as.isGreeted() != (client.getOptions().getConfiguredProtocolVersion() == null)) {
-            client.setOptions(as.clientOptions());
+            Deployment settings, NodeAddress address) {
+        if (settings.isGreeted() != (client.getOptions().getConfiguredProtocolVersion() == null)) {
+            client.setOptions(settings.clientOptions());
         }
-        return client.connectAsync(StringCodec.UTF8, as.dataNode(address)).toCompletableFuture();
+        return client.connectAsync(StringCodec.UTF8, settings.dataNode(address)).toCompletableFuture();
     }
 }

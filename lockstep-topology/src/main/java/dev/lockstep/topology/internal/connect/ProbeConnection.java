@@ -15,9 +15,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A probe's connection, which reopens after a loss: at once, and then after growing pauses.
+ * The connection on which the topology watcher polls one server. After a loss it reconnects at once, and then with backoff.
  *
- * <p>Belongs to the watcher's thread, and passes Lettuce's events to that thread.
+ * <p>Confined to the watcher's thread, to which it hands Lettuce's events. Methods that return a due time return {@code Long.MAX_VALUE} if
+ * nothing is scheduled.
  */
 public final class ProbeConnection<C extends StatefulConnection<String, String>> {
     /* Lettuce's own reconnect is not used: it repeats commands, its pauses are longer than a failover, and it says nothing about why
@@ -25,42 +26,48 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
      * without a pause. */
 
     /** Lettuce's message if a handshake has failed before Lettuce asks for its result. The true reason is lost then. */
-    static final String REASON_LOST = "RedisHandshakeHandler not registered";
+    static final String CAUSE_LOST_MESSAGE = "RedisHandshakeHandler not registered";
 
-    private static final int MOST_WITHOUT_REASON = 5;
+    private static final int MAX_FAILURES_WITHOUT_CAUSE = 5;
 
     /** Receives the connection's changes of state, on the watcher's thread. */
-    public interface Events<C> {
-        void up(C connection);
+    public interface Listener<C> {
+        void onConnected(C connection);
 
-        void down(Throwable why);
+        void onDisconnected(Throwable cause);
 
-        /** When the next attempt is due, after this many in a row of which the last began at {@code last}. */
-        long nextAttempt(long last, int attempts);
+        /** When the next attempt is due, after this many consecutive attempts. */
+        long nextAttemptNanos(long lastAttemptNanos, int attempts);
     }
 
     private final Supplier<? extends CompletionStage<C>> opener;
-    private final Executor owner;
-    private final Events<C> events;
+    private final Executor watcherExecutor;
+    private final Listener<C> listener;
 
-    private record Left(StatefulConnection<?, ?> connection, long at) {}
+    private record RetiredConnection(StatefulConnection<?, ?> connection, long retiredAtNanos) {}
 
-    /** See {@link PollBudget#MISS_STAYS}. */
-    private final Deque<Left> left = new ArrayDeque<>();
+    /**
+     * Connections that a redial has replaced. They stay open briefly, or a least-connections load balancer would pick the same server
+     * again.
+     */
+    private final Deque<RetiredConnection> retired = new ArrayDeque<>();
 
     private @Nullable C connection;
-    private @Nullable Object attempt;
+    /** An identity token of the connection attempt in progress; null if there is none. */
+    private @Nullable Object currentAttempt;
+
     private boolean closed;
-    private int withoutReason;
+    private int failuresWithoutCause;
     private int attempts;
     private int redials;
-    private long attemptedAt;
+    private long attemptedAtNanos;
     private boolean retryNow = true;
 
-    public ProbeConnection(Supplier<? extends CompletionStage<C>> opener, Executor owner, Events<C> events) {
+    public ProbeConnection(
+            Supplier<? extends CompletionStage<C>> opener, Executor watcherExecutor, Listener<C> listener) {
         this.opener = opener;
-        this.owner = owner;
-        this.events = events;
+        this.watcherExecutor = watcherExecutor;
+        this.listener = listener;
     }
 
     /** The open connection; null while there is none. */
@@ -69,49 +76,50 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
     }
 
     /** Begins to connect if it is time to. Returns when to call again. */
-    public long duty(long now) {
-        while (!left.isEmpty() && now - left.getFirst().at >= PollBudget.MISS_STAYS) {
-            discard(left.removeFirst().connection);
+    public long connectIfDue(long nowNanos) {
+        while (!retired.isEmpty() && nowNanos - retired.getFirst().retiredAtNanos >= PollBudget.MISMATCH_LINGER_NANOS) {
+            discard(retired.removeFirst().connection);
         }
-        if (closed || connection != null || attempt != null) {
+        if (closed || connection != null || currentAttempt != null) {
             return Long.MAX_VALUE;
         }
-        long next = events.nextAttempt(attemptedAt, attempts);
-        if (!retryNow && now - next < 0) {
-            return next;
+        long dueNanos = listener.nextAttemptNanos(attemptedAtNanos, attempts);
+        if (!retryNow && nowNanos - dueNanos < 0) {
+            return dueNanos;
         }
         retryNow = false;
         attempts++;
-        return dial(now);
+        return dial(nowNanos);
     }
 
     /**
      * Dials the address again if it is time to, since it may lead to another server by now. The present connection stays until the new
      * one is open. Returns when to call again.
      */
-    public long redial(long now) {
-        if (closed || connection == null || attempt != null) {
+    public long redial(long nowNanos) {
+        if (closed || connection == null || currentAttempt != null) {
             return Long.MAX_VALUE;
         }
-        long next = events.nextAttempt(attemptedAt, Math.max(1, redials));
-        if (now - next < 0) {
-            return next;
+        long dueNanos = listener.nextAttemptNanos(attemptedAtNanos, Math.max(1, redials));
+        if (nowNanos - dueNanos < 0) {
+            return dueNanos;
         }
         redials++;
-        return dial(now);
+        return dial(nowNanos);
     }
 
-    private long dial(long now) {
-        attemptedAt = now;
-        Object mine = new Object();
-        attempt = mine;
+    private long dial(long nowNanos) {
+        attemptedAtNanos = nowNanos;
+        Object attempt = new Object();
+        currentAttempt = attempt;
         CompletionStage<C> opening;
         try {
             opening = opener.get();
         } catch (RuntimeException e) {
             opening = CompletableFuture.failedFuture(e);
         }
-        opening.whenComplete((opened, failure) -> owner.execute(() -> done(mine, opened, failure)));
+        opening.whenComplete(
+                (opened, failure) -> watcherExecutor.execute(() -> onAttemptCompleted(attempt, opened, failure)));
         return Long.MAX_VALUE;
     }
 
@@ -121,86 +129,86 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
     }
 
     /** Notes that the server has answered, so that the next loss is followed by an attempt at once. */
-    public void healthy() {
+    public void resetBackoff() {
         attempts = 0;
     }
 
-    /** Notes that the address leads where it should, so that the next search begins with short pauses. */
-    public void found() {
+    /** Called when the address leads to the expected server. */
+    public void resetRedialBackoff() {
         redials = 0;
     }
 
     /** Gives the connection up, so that a new one is made. */
-    public void drop(Throwable why) {
+    public void drop(Throwable cause) {
         C old = connection;
         connection = null;
         if (old != null) {
             discard(old);
-            lost(why);
+            reportLoss(cause);
         }
     }
 
     public void close() {
         closed = true;
-        attempt = null;
-        left.forEach(each -> discard(each.connection));
-        left.clear();
+        currentAttempt = null;
+        retired.forEach(each -> discard(each.connection));
+        retired.clear();
         if (connection != null) {
             discard(connection);
             connection = null;
         }
     }
 
-    private void done(Object mine, @Nullable C opened, @Nullable Throwable failure) {
-        if (attempt != mine) {
+    private void onAttemptCompleted(Object attempt, @Nullable C opened, @Nullable Throwable failure) {
+        if (currentAttempt != attempt) {
             if (opened != null) {
                 discard(opened);
             }
             return;
         }
-        attempt = null;
+        currentAttempt = null;
         if (connection != null) {
             if (opened == null) {
                 return;
             }
-            left.add(new Left(connection, attemptedAt));
+            retired.add(new RetiredConnection(connection, attemptedAtNanos));
         }
         if (failure != null
-                && Causes.rootText(failure).contains(REASON_LOST)
-                && ++withoutReason < MOST_WITHOUT_REASON) {
+                && Causes.rootMessage(failure).contains(CAUSE_LOST_MESSAGE)
+                && ++failuresWithoutCause < MAX_FAILURES_WITHOUT_CAUSE) {
             retryNow = true; // the next attempt will most likely show the reason
             return;
         }
-        withoutReason = 0;
+        failuresWithoutCause = 0;
         if (opened == null) {
-            events.down(failure == null ? new RedisConnectionException("no connection") : failure);
+            listener.onDisconnected(failure == null ? new RedisConnectionException("no connection") : failure);
             return;
         }
         connection = opened;
         opened.addListener(new RedisConnectionStateListener() {
             @Override
             public void onRedisDisconnected(RedisChannelHandler<?, ?> channel) {
-                owner.execute(() -> disconnected(opened));
+                watcherExecutor.execute(() -> onChannelClosed(opened));
             }
         });
         if (opened.isOpen()) {
-            events.up(opened);
+            listener.onConnected(opened);
         } else {
-            disconnected(opened);
+            onChannelClosed(opened);
         }
     }
 
-    private void disconnected(C which) {
-        if (connection == which) {
+    private void onChannelClosed(C closedConnection) {
+        if (connection == closedConnection) {
             connection = null;
-            discard(which);
-            lost(new RedisConnectionException("the connection was cut"));
+            discard(closedConnection);
+            reportLoss(new RedisConnectionException("the connection was cut"));
         }
     }
 
-    private void lost(Throwable why) {
+    private void reportLoss(Throwable cause) {
         retryNow = attempts == 0;
-        events.down(why);
+        listener.onDisconnected(cause);
     }
 
     /** Does not wait for the close, which may take long on a half-open socket. */

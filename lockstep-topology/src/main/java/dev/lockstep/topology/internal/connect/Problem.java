@@ -19,14 +19,14 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Why one server cannot be used, in words for people.
+ * Why one server cannot be used: a category, and a user-facing message with advice.
  *
- * @param lasting whether trying again soon is no use
+ * @param permanent whether an early retry cannot help
  */
-public record Problem(Kind kind, String text, boolean lasting, ProblemCause cause) {
+public record Problem(Kind kind, String text, boolean permanent, ProblemCause cause) {
 
-    /** Of an address whose settings are right, since it has answered before. */
-    public static final Problem CLOSING = new Problem(
+    /** For an address that has replied before, so that no hint about TLS settings is needed. */
+    public static final Problem CLOSES_NEW_CONNECTIONS = new Problem(
             Kind.UNREACHABLE, "it closes new connections, as a proxy does that has no server behind it", false);
 
     /** The reason for closing a connection on which a poll got no reply. */
@@ -34,65 +34,66 @@ public record Problem(Kind kind, String text, boolean lasting, ProblemCause caus
         private static final long serialVersionUID = 1L;
 
         public PollTimeoutException() {
-            super(ProblemText.LATE);
+            super(ProblemText.TIMED_OUT);
         }
     }
 
-    public Problem(Kind kind, String text, boolean lasting) {
-        this(kind, text, lasting, ProblemCause.OTHER);
+    public Problem(Kind kind, String text, boolean permanent) {
+        this(kind, text, permanent, ProblemCause.OTHER);
     }
 
-    /** What an exception of Lettuce says about a server that was expected to be a data node or a sentinel. */
+    /** Classifies a Lettuce exception from a connection to a data node or a sentinel. */
     public static Problem of(Throwable failure, ConnectionStyle style) {
-        for (Throwable at : Causes.of(failure)) {
-            if (at instanceof RedisCommandExecutionException) {
-                return ofReply(String.valueOf(at.getMessage()), style.sentinel());
+        for (Throwable cause : Causes.of(failure)) {
+            if (cause instanceof RedisCommandExecutionException) {
+                return ofReply(String.valueOf(cause.getMessage()), style.sentinel());
             }
-            if (at instanceof Credentials.Failure) {
+            if (cause instanceof Credentials.Failure) {
                 return new Problem(
                         style.sentinel() ? Kind.SENTINEL_AUTHENTICATION : Kind.AUTHENTICATION,
-                        "it was not asked, since " + at.getMessage(),
+                        "it was not asked, since " + cause.getMessage(),
                         false);
             }
-            if (at instanceof UnknownHostException || at instanceof UnresolvedAddressException) {
+            if (cause instanceof UnknownHostException || cause instanceof UnresolvedAddressException) {
                 return new Problem(Kind.UNREACHABLE, ProblemText.UNRESOLVED, true, ProblemCause.UNKNOWN_HOST);
             }
-            if (at instanceof ConnectException
-                    && String.valueOf(at.getMessage()).contains("refused")) {
+            if (cause instanceof ConnectException
+                    && String.valueOf(cause.getMessage()).contains("refused")) {
                 return new Problem(
                         Kind.UNREACHABLE,
                         ProblemText.REFUSED + " (connection refused)",
                         true,
                         ProblemCause.CONNECTION_REFUSED);
             }
-            if (at instanceof TimeoutException) { // of the JDK, without a message
-                return silence(style);
+            if (cause instanceof TimeoutException) { // of the JDK, without a message
+                return timeout(style);
             }
-            if (at instanceof RedisCommandTimeoutException) {
-                return silence(style);
+            if (cause instanceof RedisCommandTimeoutException) {
+                return timeout(style);
             }
-            if (at instanceof PollTimeoutException) {
-                return new Problem(Kind.UNREACHABLE, ProblemText.LATE, false, ProblemCause.TIMEOUT);
+            if (cause instanceof PollTimeoutException) {
+                return new Problem(Kind.UNREACHABLE, ProblemText.TIMED_OUT, false, ProblemCause.TIMEOUT);
             }
-            if (at instanceof SSLException && !String.valueOf(at.getMessage()).contains("timed out")) {
-                return ofTls(String.valueOf(at.getMessage()), style);
+            if (cause instanceof SSLException
+                    && !String.valueOf(cause.getMessage()).contains("timed out")) {
+                return ofTls(String.valueOf(cause.getMessage()), style);
             }
         }
-        String text = Causes.rootText(failure);
+        String text = Causes.rootMessage(failure);
         if (text.contains("timed out")) {
-            return silence(style);
+            return timeout(style);
         }
         if (!style.tls() && text.contains("nvalid first byte")) {
             return new Problem(
                     Kind.TLS,
-                    "it does not speak the Redis protocol in plain text; if it wants TLS, " + style.otherwise(),
+                    "it does not speak the Redis protocol in plain text; if it wants TLS, " + style.tlsMismatchHint(),
                     true);
         }
-        if (isClosing(failure)) {
+        if (isClosedDuringHandshake(failure)) {
             return new Problem(
                     Kind.UNREACHABLE,
-                    CLOSING.text + "; if " + (style.tls() ? "that port has no TLS, " : "it wants TLS, ")
-                            + style.otherwise(),
+                    CLOSES_NEW_CONNECTIONS.text + "; if " + (style.tls() ? "that port has no TLS, " : "it wants TLS, ")
+                            + style.tlsMismatchHint(),
                     false);
         }
         return new Problem(Kind.UNREACHABLE, text, false, classify(text));
@@ -113,10 +114,10 @@ public record Problem(Kind kind, String text, boolean lasting, ProblemCause caus
     }
 
     /** Whether the other side has closed a new connection during the handshake. */
-    public static boolean isClosing(Throwable failure) {
-        String text = Causes.rootText(failure);
+    public static boolean isClosedDuringHandshake(Throwable failure) {
+        String text = Causes.rootMessage(failure);
         return text.contains("closed prematurely")
-                || text.contains(ProbeConnection.REASON_LOST)
+                || text.contains(ProbeConnection.CAUSE_LOST_MESSAGE)
                 || text.contains("Connection reset");
     }
 
@@ -128,29 +129,32 @@ public record Problem(Kind kind, String text, boolean lasting, ProblemCause caus
                             + " add addressTranslation=*=NAME to the URI; else check caFile and verifyPeer",
                     true);
         }
-        String why = text.contains("not an SSL/TLS record")
-                ? "it does not speak TLS; give its TLS port, or " + style.otherwise()
+        String message = text.contains("not an SSL/TLS record")
+                ? "it does not speak TLS; give its TLS port, or " + style.tlsMismatchHint()
                 : "the TLS handshake failed (" + text + "); check caFile, certFile, keyFile and verifyPeer";
-        return new Problem(Kind.TLS, why, true);
+        return new Problem(Kind.TLS, message, true);
     }
 
     /** What an error reply means. */
     static Problem ofReply(String reply, boolean sentinel) {
         Kind authentication = sentinel ? Kind.SENTINEL_AUTHENTICATION : Kind.AUTHENTICATION;
-        String give =
+        String credentialOptions =
                 sentinel ? "sentinelPassword (and sentinelUsername)" : "the password (and user) of the data nodes";
         ErrorCode code = ErrorCode.of(reply);
         if (code == ErrorCode.NOAUTH) {
-            return new Problem(authentication, "it wants a password and none was given; give " + give, true);
+            return new Problem(
+                    authentication, "it wants a password and none was given; give " + credentialOptions, true);
         }
         if (code == ErrorCode.WRONGPASS || reply.toLowerCase(Locale.ROOT).startsWith("err invalid password")) {
             return new Problem(
-                    authentication, "it refuses the credentials (" + firstWords(reply) + "); check " + give, true);
+                    authentication,
+                    "it refuses the credentials (" + abbreviate(reply) + "); check " + credentialOptions,
+                    true);
         }
         if (code == ErrorCode.NOPERM) {
             return new Problem(
                     authentication,
-                    "its user may not run what Lockstep needs (" + firstWords(reply) + "); grant "
+                    "its user may not run what Lockstep needs (" + abbreviate(reply) + "); grant "
                             + (sentinel
                                     ? "+sentinel +psubscribe +hello"
                                     : "+info +hello, and in a cluster +cluster|nodes"),
@@ -158,7 +162,7 @@ public record Problem(Kind kind, String text, boolean lasting, ProblemCause caus
         }
         if (reply.startsWith("ERR SELECT is not allowed") || reply.startsWith("ERR DB index is out of range")) {
             return new Problem(
-                    Kind.WRONG_SERVER, "it has no such database (" + firstWords(reply) + "); use database 0", true);
+                    Kind.WRONG_SERVER, "it has no such database (" + abbreviate(reply) + "); use database 0", true);
         }
         if (sentinel
                 && reply.startsWith("ERR unknown command")
@@ -169,11 +173,11 @@ public record Problem(Kind kind, String text, boolean lasting, ProblemCause caus
                             + " or use redis:// for a single server",
                     true);
         }
-        return new Problem(Kind.UNREACHABLE, "it answers " + firstWords(reply), false, classify(reply));
+        return new Problem(Kind.UNREACHABLE, "it answers " + abbreviate(reply), false, classify(reply));
     }
 
     /** The problem of a server whose mode is not the expected one; null if the mode fits, or is not reported. */
-    public static @Nullable Problem ofMode(@Nullable String mode, boolean cluster) {
+    public static @Nullable Problem ofModeMismatch(@Nullable String mode, boolean cluster) {
         String text = null;
         if ("sentinel".equals(mode)) {
             text = "it is a sentinel, not a data node; use redis-sentinel://host:26379#name for sentinels";
@@ -187,17 +191,17 @@ public record Problem(Kind kind, String text, boolean lasting, ProblemCause caus
     }
 
     /** The problem of a server that has not answered in time. */
-    public static Problem silence(ConnectionStyle style) {
+    public static Problem timeout(ConnectionStyle style) {
         // A server without TLS takes the handshake for an unfinished command and waits for the rest of it
-        String hint = style.tls() ? "; if that port has no TLS, " + style.otherwise() : "";
-        return new Problem(Kind.UNREACHABLE, ProblemText.LATE + hint, false, ProblemCause.TIMEOUT);
+        String hint = style.tls() ? "; if that port has no TLS, " + style.tlsMismatchHint() : "";
+        return new Problem(Kind.UNREACHABLE, ProblemText.TIMED_OUT + hint, false, ProblemCause.TIMEOUT);
     }
 
-    public static Problem late(String what) {
-        return new Problem(Kind.UNREACHABLE, what, false);
+    public static Problem temporarilyUnreachable(String message) {
+        return new Problem(Kind.UNREACHABLE, message, false);
     }
 
-    private static String firstWords(String reply) {
+    private static String abbreviate(String reply) {
         return reply.length() > 120 ? reply.substring(0, 120) + "…" : reply;
     }
 }

@@ -7,32 +7,32 @@ import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.ReplicationInfo;
 import org.jspecify.annotations.Nullable;
 
-/** Explains a replica that is in sync with its primary, but is not reached at the address that it announces. */
+/** Builds the error text for a replica that is in sync with its primary, but unreachable at the address that it announces. */
 public final class AnnouncedAddress {
-    /* A server in a container announces its internal address by default. It is alive, so "bring it back" would be no help. */
+    /* A server in a container announces its internal address by default. It is running, so advice to restart it would not help. */
 
     /** Replicas acknowledge every second. One that died or froze is attached for up to a minute more. */
-    private static final long RECENT_SECONDS = 3;
+    private static final long MAX_ACK_AGE_SECONDS = 3;
 
     private AnnouncedAddress() {}
 
     /**
      * Adds a hint to the node's problem if its announced address may be the cause.
      *
-     * @param leads its primary's INFO; null without a primary that answers, and for a primary
+     * @param primaryInfo its primary's INFO; null without a primary that answers, and for a primary
      */
-    public static Node explained(Node node, @Nullable ReplicationInfo leads, Deployment deployment) {
+    public static Node withAddressHint(Node node, @Nullable ReplicationInfo primaryInfo, Deployment deployment) {
         String problem = String.valueOf(node.problem());
-        if (leads != null && isInStep(leads, node.address())) {
+        if (primaryInfo != null && isInSync(primaryInfo, node.address())) {
             return withProblem(
                     node,
                     node.cause(),
-                    "it " + problem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
+                    "it " + describeProblem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
         }
         // Servers that were set up on one machine name each other by a loopback address, which fails from elsewhere.
-        boolean elsewhere =
+        boolean remoteLoopback =
                 node.address().isLoopback() && deployment.seeds().stream().noneMatch(NodeAddress::isLoopback);
-        return elsewhere
+        return remoteLoopback
                 ? withProblem(
                         node,
                         node.cause(),
@@ -42,26 +42,26 @@ public final class AnnouncedAddress {
                 : node;
     }
 
-    /** Whether the primary has just heard from the replica, and the replica is in sync. */
-    public static boolean isInStep(ReplicationInfo leads, NodeAddress replica) {
-        return leads.replicas().stream()
+    /** Whether the primary lists the replica as online, with a recent acknowledgement and little lag. */
+    public static boolean isInSync(ReplicationInfo primaryInfo, NodeAddress replica) {
+        return primaryInfo.replicas().stream()
                 .anyMatch(attached -> attached.address().equals(replica)
                         && attached.online()
-                        // A replica is online once the copy is sent. Only an acknowledgement shows that it is loaded.
-                        && (attached.offset() > 0 || leads.position().offset() == 0)
+                        // A replica is "online" once the RDB is sent. Only an acknowledgement shows that it is loaded.
+                        && (attached.offset() > 0 || primaryInfo.position().offset() == 0)
                         && attached.lagSeconds() >= 0
-                        && attached.lagSeconds() <= RECENT_SECONDS
-                        && leads.position().offset() - attached.offset() <= ReplicaCheck.FAR_BEHIND);
+                        && attached.lagSeconds() <= MAX_ACK_AGE_SECONDS
+                        && primaryInfo.position().offset() - attached.offset() <= ReplicaCheck.MAX_LAG_BYTES);
     }
 
     /**
      * The problem and its fix, as a phrase that follows the replica's address.
      *
-     * @param why why the replica is not reached
+     * @param reason why the replica is not reached
      * @param cluster whether it is a node of a Redis Cluster, where the setting has another name
      */
-    public static String problem(NodeAddress announced, String why, boolean cluster) {
-        return "is in step with its primary, but not reached from here at the address that it announces: " + why
+    public static String describeProblem(NodeAddress announced, String reason, boolean cluster) {
+        return "is in step with its primary, but not reached from here at the address that it announces: " + reason
                 + ". Add addressTranslation=" + announced + "=HOST:PORT to the URI, with the address by which you reach"
                 + " it, or set its " + (cluster ? "cluster" : "replica")
                 + "-announce-ip to an address that all clients reach";

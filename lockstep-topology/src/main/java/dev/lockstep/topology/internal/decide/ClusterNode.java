@@ -12,22 +12,22 @@ import org.jspecify.annotations.Nullable;
  * @param id 40 hexadecimal digits; a node keeps its id over restarts
  * @param address where it is reached; null if the reporting node does not know
  * @param alias another address that leads to it: its host name if it is reached by its IP address, or the reverse
- * @param own whether the line is about the reporting node itself
+ * @param myself whether the line is about the reporting node itself
  * @param primary whether it is said to be a primary; else it is a replica
- * @param follows the id of the primary of a replica; null on a primary, or if the reporting node does not know
+ * @param primaryId the id of the primary of a replica; null on a primary, or if the reporting node does not know
  * @param epoch the configuration epoch in which a primary claims its slots; on a replica that of its primary
- * @param barred whether it never takes over from its primary by itself ({@code nofailover})
+ * @param noFailover whether it never takes over from its primary by itself ({@code nofailover})
  * @param slots what it is said to own, in the order of the line; a replica owns nothing
  */
 public record ClusterNode(
         String id,
         @Nullable NodeAddress address,
         @Nullable NodeAddress alias,
-        boolean own,
+        boolean myself,
         boolean primary,
-        @Nullable String follows,
+        @Nullable String primaryId,
         long epoch,
-        boolean barred,
+        boolean noFailover,
         List<SlotRange> slots) {
     /* The line also has ping times, a link state and the reporting node's migrating slots ([7->-id], [7-<-id]). None of them decides
      * ownership. A node that is slow for others may answer this process, and a migrating slot belongs to its old owner until the new
@@ -38,17 +38,17 @@ public record ClusterNode(
     }
 
     /**
-     * Reads one line.
+     * Parses one line.
      *
-     * @return null for a node that has no name yet: one in a handshake, or one about which nothing is known
-     * @throws IllegalArgumentException if the line is not a line of {@code CLUSTER NODES}, with what was seen
+     * @return null for a node that is still in a handshake, or has no role
+     * @throws IllegalArgumentException if the line is malformed
      */
     static @Nullable ClusterNode parse(String line) {
         NodeLine parsed = NodeLine.parse(line);
         try {
             return of(parsed);
         } catch (IllegalArgumentException e) {
-            throw NodeLine.unreadable(line, e);
+            throw NodeLine.parseError(line, e);
         }
     }
 
@@ -60,11 +60,11 @@ public record ClusterNode(
         if (!hasRole || line.flags().contains("handshake")) {
             return null;
         }
-        Where where = line.flags().contains("noaddr") ? Where.NOWHERE : Where.parse(line.address());
+        Addresses addresses = line.flags().contains("noaddr") ? Addresses.UNKNOWN : Addresses.parse(line.address());
         return new ClusterNode(
                 line.id(),
-                where.address,
-                where.alias,
+                addresses.address,
+                addresses.alias,
                 line.isMyself(),
                 line.isPrimary(),
                 line.isPrimary() ? null : line.primaryId(),
@@ -76,37 +76,37 @@ public record ClusterNode(
     }
 
     /** {@code host:port@busport,hostname,more}; the host is empty or ? if unknown, and may be IPv6 without brackets. */
-    private record Where(
+    private record Addresses(
             @Nullable NodeAddress address, @Nullable NodeAddress alias) {
 
-        static final Where NOWHERE = new Where(null, null);
+        static final Addresses UNKNOWN = new Addresses(null, null);
 
-        static Where parse(String word) {
-            String[] parts = word.split(",", -1);
+        static Addresses parse(String field) {
+            String[] parts = field.split(",", -1);
             int at = parts[0].indexOf('@');
-            String clientSide = at < 0 ? parts[0] : parts[0].substring(0, at);
-            int colon = clientSide.lastIndexOf(':');
+            String hostAndPort = at < 0 ? parts[0] : parts[0].substring(0, at);
+            int colon = hostAndPort.lastIndexOf(':');
             if (colon < 0) {
-                throw new IllegalArgumentException("address " + word);
+                throw new IllegalArgumentException("address " + field);
             }
-            int port = Integer.parseInt(clientSide.substring(colon + 1));
-            String host = clientSide.substring(0, colon);
+            int port = Integer.parseInt(hostAndPort.substring(colon + 1));
+            String host = hostAndPort.substring(0, colon);
             boolean hostKnown = !host.isEmpty() && !host.equals("?");
             String name = parts.length > 1 && !parts[1].contains("=") && !parts[1].equals("?") ? parts[1] : "";
             if (port == 0) {
-                return NOWHERE;
+                return UNKNOWN;
             }
             NodeAddress byName = name.isEmpty() ? null : new NodeAddress(name, port);
-            return hostKnown ? new Where(new NodeAddress(host, port), byName) : new Where(byName, null);
+            return hostKnown ? new Addresses(new NodeAddress(host, port), byName) : new Addresses(byName, null);
         }
     }
 
-    public ClusterNode at(@Nullable NodeAddress otherAddress, @Nullable NodeAddress otherAlias) {
-        return new ClusterNode(id, otherAddress, otherAlias, own, primary, follows, epoch, barred, slots);
+    public ClusterNode withAddresses(@Nullable NodeAddress otherAddress, @Nullable NodeAddress otherAlias) {
+        return new ClusterNode(id, otherAddress, otherAlias, myself, primary, primaryId, epoch, noFailover, slots);
     }
 
     /** The same line as another node would report it. */
-    ClusterNode hearsay() {
-        return own ? new ClusterNode(id, address, alias, false, primary, follows, epoch, barred, slots) : this;
+    ClusterNode withoutMyselfFlag() {
+        return myself ? new ClusterNode(id, address, alias, false, primary, primaryId, epoch, noFailover, slots) : this;
     }
 }

@@ -11,9 +11,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The answer of one node to {@code CLUSTER NODES}: what it says of itself, and of all others. Immutable.
+ * One node's parsed reply to {@code CLUSTER NODES}. Immutable.
  *
- * @param myself the line of the reporting node itself, which is among the nodes
+ * @param myself the line of the reporting node, which is also in {@code nodes}
  */
 public record ClusterNodes(List<ClusterNode> nodes, ClusterNode myself) {
 
@@ -22,32 +22,33 @@ public record ClusterNodes(List<ClusterNode> nodes, ClusterNode myself) {
     }
 
     public ClusterNodes(List<ClusterNode> nodes) {
-        this(nodes, nodes.stream().filter(ClusterNode::own).findFirst().orElseThrow());
+        this(nodes, nodes.stream().filter(ClusterNode::myself).findFirst().orElseThrow());
     }
 
     /**
-     * Reads the text of a reply.
+     * Parses a reply.
      *
-     * @throws IllegalArgumentException if the text is no such reply, with what was seen
+     * @throws IllegalArgumentException if it is malformed
      */
     public static ClusterNodes parse(String text) {
         List<ClusterNode> nodes = new ArrayList<>();
-        int own = 0;
+        int myselfCount = 0;
         for (String line : text.lines().toList()) {
             ClusterNode node = line.isBlank() ? null : ClusterNode.parse(line);
             if (node != null) {
                 nodes.add(node);
-                own += node.own() ? 1 : 0;
+                myselfCount += node.myself() ? 1 : 0;
             }
         }
-        if (own != 1) {
-            throw new IllegalArgumentException("CLUSTER NODES has " + own + " lines flagged myself; expected one");
+        if (myselfCount != 1) {
+            throw new IllegalArgumentException(
+                    "CLUSTER NODES has " + myselfCount + " lines flagged myself; expected one");
         }
         return new ClusterNodes(nodes);
     }
 
     /** The id of each slot's owner according to this reply; null for a slot without one. */
-    public @Nullable String[] owners() {
+    public @Nullable String[] ownerIdsBySlot() {
         @Nullable String[] owners = new @Nullable String[KeySlot.COUNT];
         for (ClusterNode node : nodes) {
             for (SlotRange range : node.slots()) {
@@ -63,22 +64,23 @@ public record ClusterNodes(List<ClusterNode> nodes, ClusterNode myself) {
      * The same reply with the addresses at which this process reaches the nodes.
      *
      * @param hosts the endpoints that the reporting node prefers
-     * @param asked the address at which the reporting node was asked
+     * @param polledAddress the address at which the reporting node was asked
      */
-    public ClusterNodes reached(PreferredHosts hosts, NodeAddress asked, UnaryOperator<NodeAddress> translation) {
+    public ClusterNodes withReachableAddresses(
+            PreferredHosts hosts, NodeAddress polledAddress, UnaryOperator<NodeAddress> translation) {
         return new ClusterNodes(nodes.stream()
-                .map(node -> hosts.placed(node, asked, translation))
+                .map(node -> hosts.withReachableAddress(node, polledAddress, translation))
                 .toList());
     }
 
-    public Set<Place> places() {
+    public Set<NodeLocation> locations() {
         return nodes.stream()
-                .map(node -> new Place(node.id(), node.address(), node.alias()))
+                .map(node -> new NodeLocation(node.id(), node.address(), node.alias()))
                 .collect(Collectors.toSet());
     }
 
     /** The reported addresses of one node. */
-    public record Place(
+    public record NodeLocation(
             String id,
             @Nullable NodeAddress address,
             @Nullable NodeAddress alias) {}

@@ -3,9 +3,9 @@ package dev.lockstep.topology.internal.decide;
 import dev.lockstep.topology.NodeAddress;
 
 /**
- * The {@code CLUSTER NODES} reply of a node that answers now.
+ * The {@code CLUSTER NODES} reply of a currently reachable node.
  *
- * @param asked the address under which it was asked
- * @param askedAt when, in nanoseconds of the watcher's clock
+ * @param polledAddress the address to which the command was sent
+ * @param polledAtNanos when it was sent, by the watcher's monotonic clock
  */
-public record ClusterReply(NodeAddress asked, ClusterNodes map, long askedAt) {}
+public record ClusterReply(NodeAddress polledAddress, ClusterNodes slotMap, long polledAtNanos) {}

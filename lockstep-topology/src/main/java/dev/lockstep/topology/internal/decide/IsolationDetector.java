@@ -6,10 +6,11 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether sentinels that this process cannot reach may have replaced a primary that still answers it. For one primary.
+ * Detects that this process and a primary may be on the minority side of a network partition, where unreachable sentinels may have replaced
+ * that primary.
  *
- * <p>A failover needs a majority of the sentinels, a replica to promote, and {@code down-after-milliseconds}. So either the sentinels or
- * the replicas can rule it out, and the loss of only one of the two means nothing.
+ * <p>A failover needs a majority of the sentinels, a replica to promote, and {@code down-after-milliseconds}. So recent confirmation by
+ * either the sentinels or the replicas rules it out.
  */
 public final class IsolationDetector {
 
@@ -20,40 +21,45 @@ public final class IsolationDetector {
     private static final long MIN_SENTINEL_SILENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     public final NodeAddress primary;
-    private long confirmedAt;
-    private @Nullable Long sentinelsSilentSince;
+    /** The latest time at which a failover was ruled out. */
+    private long confirmedAtNanos;
+    /** Since when too few sentinels confirm the primary; null while enough do. */
+    private @Nullable Long unconfirmedSinceNanos;
 
-    public IsolationDetector(NodeAddress primary, long now) {
+    public IsolationDetector(NodeAddress primary, long nowNanos) {
         this.primary = primary;
-        this.confirmedAt = now;
+        this.confirmedAtNanos = nowNanos;
     }
 
     /**
-     * Takes the present observations, and returns whether the primary may have been replaced.
+     * Records the current observations, and returns whether the primary may have been replaced.
      *
-     * @param sentinelsConfirmedAt see {@code SentinelGroup.confirmedAt}
+     * @param sentinelsConfirmedAtNanos when at least half of the sentinels last named this primary; null if too few do now
      * @param replicaLag the longest time since a promotable replica was known to be a replica; null if that is unknown for any
      */
     public boolean update(
-            @Nullable Long sentinelsConfirmedAt, @Nullable Duration replicaLag, Duration downAfter, long now) {
+            @Nullable Long sentinelsConfirmedAtNanos,
+            @Nullable Duration replicaLag,
+            Duration downAfter,
+            long nowNanos) {
         if (replicaLag != null) {
-            confirm(now - replicaLag.toNanos());
+            confirm(nowNanos - replicaLag.toNanos());
         }
-        if (sentinelsConfirmedAt != null) {
-            confirm(sentinelsConfirmedAt);
-            sentinelsSilentSince = null;
+        if (sentinelsConfirmedAtNanos != null) {
+            confirm(sentinelsConfirmedAtNanos);
+            unconfirmedSinceNanos = null;
             return false;
         }
-        if (sentinelsSilentSince == null) {
-            sentinelsSilentSince = now;
+        if (unconfirmedSinceNanos == null) {
+            unconfirmedSinceNanos = nowNanos;
         }
-        return now - sentinelsSilentSince >= MIN_SENTINEL_SILENCE_NANOS
-                && now - confirmedAt >= Math.max(MIN_WINDOW_NANOS, downAfter.toNanos());
+        return nowNanos - unconfirmedSinceNanos >= MIN_SENTINEL_SILENCE_NANOS
+                && nowNanos - confirmedAtNanos >= Math.max(MIN_WINDOW_NANOS, downAfter.toNanos());
     }
 
-    private void confirm(long at) {
-        if (at - confirmedAt > 0) {
-            confirmedAt = at;
+    private void confirm(long atNanos) {
+        if (atNanos - confirmedAtNanos > 0) {
+            confirmedAtNanos = atNanos;
         }
     }
 }

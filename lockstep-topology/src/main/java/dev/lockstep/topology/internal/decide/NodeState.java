@@ -6,40 +6,44 @@ import dev.lockstep.topology.Role;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is known of one data node at the moment of a decision.
+ * The latest polled state of one data node, as input for choosing its shard's primary. Times are from the watcher's monotonic clock.
  *
- * @param role what it said last; null until it has answered once
- * @param info its last answer, in addresses that this process can reach; null until it has answered once, and if it shows no history
- * @param reachable whether its last probe was answered in time
- * @param askedAt when the question of {@code info} was sent, in nanoseconds of the watcher's clock
- * @param primarySince when it was first seen as a primary of its present history; meaningless on a replica
+ * @param role its last reported role; null until it has replied
+ * @param info its last INFO replication, with translated addresses; null until it has replied, or if it reports no replication ID
+ * @param reachable whether its last poll was answered in time
+ * @param polledAtNanos when the poll that returned {@code info} was sent
+ * @param primarySinceNanos when it was first seen as a primary with its current replication ID; meaningless on a replica
  */
 public record NodeState(
         NodeAddress address,
         @Nullable Role role,
         @Nullable ReplicationInfo info,
         boolean reachable,
-        long askedAt,
-        long primarySince) {
+        long polledAtNanos,
+        long primarySinceNanos) {
 
-    NodeState(NodeAddress address, @Nullable ReplicationInfo info, boolean reachable, long askedAt, long primarySince) {
-        this(address, info == null ? null : info.role(), info, reachable, askedAt, primarySince);
+    NodeState(
+            NodeAddress address,
+            @Nullable ReplicationInfo info,
+            boolean reachable,
+            long polledAtNanos,
+            long primarySinceNanos) {
+        this(address, info == null ? null : info.role(), info, reachable, polledAtNanos, primarySinceNanos);
     }
 
-    /** Whether it answers, and says that it is a primary. */
-    public boolean answersAsPrimary() {
-        return reachable && saysPrimary();
+    public boolean isReachablePrimary() {
+        return reachable && hasPrimaryRole();
     }
 
-    /** Whether it answers, and says that it is a replica. */
-    public boolean answersAsReplica() {
+    public boolean isReachableReplica() {
         return reachable && role == Role.REPLICA;
     }
 
-    public boolean saysPrimary() {
+    public boolean hasPrimaryRole() {
         return role == Role.PRIMARY;
     }
 
+    /** The replication ID; null if unknown. */
     public @Nullable String history() {
         return info == null ? null : info.position().history();
     }

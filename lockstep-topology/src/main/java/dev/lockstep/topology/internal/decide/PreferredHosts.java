@@ -8,93 +8,101 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The endpoints that a node of a Redis Cluster prefers for itself and the others, from {@code CLUSTER SLOTS}. Immutable.
+ * The hosts that clients should use for the nodes of a Redis Cluster, from one node's {@code CLUSTER SLOTS}. Immutable.
  *
- * @param hosts by the ids of nodes: a name or an IP address; empty for the host by which the reporting node itself is reached; ? for a
- *     name that the reporting node does not know
- * @param byName whether host names are preferred
- * @param unknown whether no host is reported at all
+ * @param hostByNodeId a name or an IP address; empty means the host at which the reporting node was reached; {@code ?} means an unknown
+ *     name
+ * @param prefersHostNames whether {@code cluster-preferred-endpoint-type} is {@code hostname}
+ * @param unknownEndpoint whether it is {@code unknown-endpoint}
  */
-public record PreferredHosts(Map<String, String> hosts, boolean byName, boolean unknown) {
-    /* CLUSTER NODES reports every IP address and every name, but not which of them is meant for clients. That is
-     * cluster-preferred-endpoint-type, which only CLUSTER SLOTS and redirections follow:
+public record PreferredHosts(Map<String, String> hostByNodeId, boolean prefersHostNames, boolean unknownEndpoint) {
+    /* CLUSTER NODES reports every IP address and host name, but not which is meant for clients. Only CLUSTER SLOTS and redirections follow
+     * cluster-preferred-endpoint-type:
+     * - ip: the IP address, as in CLUSTER NODES
+     * - hostname: the announced name, or ? if there is none
+     * - unknown-endpoint: null, because a proxy has one host, with a port for each node
      *
-     *   ip                the IP address, as in CLUSTER NODES
-     *   hostname          the announced name; ? for a node that has announced none
-     *   unknown-endpoint  nothing: what is between us and the nodes has one host and a port for each of them
-     *
-     * The first column of CLUSTER SLOTS is that host, and the last column has what else is known of the node: its IP address only if
-     * it is not the preferred one. A node without slots is not in it; it is reached in the way of the others. */
+     * A CLUSTER SLOTS entry is [first slot, last slot, node...], and a node is [host, port, ID, metadata]. The metadata contains the IP
+     * address only if that is not the preferred host. A node without slots is not listed, and is addressed like the others. */
 
     public static final PreferredHosts NONE = new PreferredHosts(Map.of(), false, false);
 
-    private static final int FIRST_NODE = 2;
-    private static final int ID = 2;
-    private static final int MORE = 3;
+    private static final int FIRST_NODE_INDEX = 2;
+    private static final int NODE_ID_INDEX = 2;
+    private static final int METADATA_INDEX = 3;
 
     public PreferredHosts {
-        hosts = Map.copyOf(hosts);
+        hostByNodeId = Map.copyOf(hostByNodeId);
     }
 
     /** Reads the reply to {@code CLUSTER SLOTS}; an entry of an unexpected form is left out. */
     public static PreferredHosts parse(List<?> slots) {
-        Map<String, String> hosts = new HashMap<>();
-        boolean byName = false;
-        boolean unknown = false;
+        Map<String, String> hostByNodeId = new HashMap<>();
+        boolean prefersHostNames = false;
+        boolean unknownEndpoint = false;
         for (Object range : slots) {
-            List<?> words = range instanceof List<?> list ? list : List.of();
-            for (Object element : words.subList(Math.min(FIRST_NODE, words.size()), words.size())) {
-                if (element instanceof List<?> node && node.size() > ID && node.get(ID) instanceof String id) {
+            List<?> fields = range instanceof List<?> list ? list : List.of();
+            for (Object element : fields.subList(Math.min(FIRST_NODE_INDEX, fields.size()), fields.size())) {
+                if (element instanceof List<?> node
+                        && node.size() > NODE_ID_INDEX
+                        && node.get(NODE_ID_INDEX) instanceof String id) {
                     Object host = node.get(0);
-                    hosts.put(id, host instanceof String known ? known : "");
-                    unknown |= host == null;
-                    boolean addressBeside =
-                            node.size() > MORE && node.get(MORE) instanceof List<?> more && more.contains("ip");
-                    byName |= host != null && addressBeside;
+                    hostByNodeId.put(id, host instanceof String known ? known : "");
+                    unknownEndpoint |= host == null;
+                    boolean ipInMetadata = node.size() > METADATA_INDEX
+                            && node.get(METADATA_INDEX) instanceof List<?> metadata
+                            && metadata.contains("ip");
+                    prefersHostNames |= host != null && ipInMetadata;
                 }
             }
         }
-        return new PreferredHosts(hosts, byName, unknown);
+        return new PreferredHosts(hostByNodeId, prefersHostNames, unknownEndpoint);
     }
 
     /** Whether the reply named no node: the cluster has no slots yet, or the reply could not be read. */
     public boolean isEmpty() {
-        return hosts.isEmpty();
+        return hostByNodeId.isEmpty();
     }
 
     /**
      * A node of the reporting node's map, with the address that this process is to use, and its other address as the alias.
      *
-     * @param asked the address at which the reporting node was asked
+     * @param polledAddress the address at which the reporting node was asked
      * @param translation outranks the preferred host: a user who translates a node's IP address knows how to reach it
      */
-    ClusterNode placed(ClusterNode node, NodeAddress asked, UnaryOperator<NodeAddress> translation) {
-        NodeAddress element = node.address();
-        if (element == null) {
+    ClusterNode withReachableAddress(
+            ClusterNode node, NodeAddress polledAddress, UnaryOperator<NodeAddress> translation) {
+        NodeAddress announced = node.address();
+        if (announced == null) {
             return node;
         }
-        NodeAddress plain = translation.apply(element);
-        NodeAddress named = node.alias() == null ? null : translation.apply(node.alias());
-        String host = host(node);
-        if (host == null || !plain.equals(element)) {
-            return node.at(plain, named);
+        NodeAddress translated = translation.apply(announced);
+        NodeAddress translatedAlias = node.alias() == null ? null : translation.apply(node.alias());
+        String host = preferredHost(node);
+        if (host == null || !translated.equals(announced)) {
+            return node.withAddresses(translated, translatedAlias);
         }
         if (host.isEmpty()) {
-            NodeAddress beside = node.own() ? asked : new NodeAddress(asked.host(), element.port());
-            boolean taken = !node.own() && beside.equals(asked); // two hosts that use the same port
-            return taken ? node.at(plain, named) : node.at(beside, plain);
+            NodeAddress onPolledHost =
+                    node.myself() ? polledAddress : new NodeAddress(polledAddress.host(), announced.port());
+            boolean collides = !node.myself() && onPolledHost.equals(polledAddress); // two hosts that use the same port
+            return collides
+                    ? node.withAddresses(translated, translatedAlias)
+                    : node.withAddresses(onPolledHost, translated);
         }
-        NodeAddress preferred = translation.apply(new NodeAddress(host, element.port()));
-        return preferred.equals(plain) ? node.at(plain, named) : node.at(preferred, plain);
+        NodeAddress preferred = translation.apply(new NodeAddress(host, announced.port()));
+        return preferred.equals(translated)
+                ? node.withAddresses(translated, translatedAlias)
+                : node.withAddresses(preferred, translated);
     }
 
     /** Null for the address that CLUSTER NODES reports. */
-    private @Nullable String host(ClusterNode node) {
-        String host = hosts.get(node.id());
-        if (host == null && unknown) {
+    private @Nullable String preferredHost(ClusterNode node) {
+        String host = hostByNodeId.get(node.id());
+        if (host == null && unknownEndpoint) {
             return "";
         }
-        if (host == null && byName && node.alias() != null) {
+        if (host == null && prefersHostNames && node.alias() != null) {
             return node.alias().host();
         }
         return host == null || host.equals("?") ? null : host;

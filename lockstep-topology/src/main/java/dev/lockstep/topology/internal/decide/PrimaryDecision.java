@@ -11,111 +11,132 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which node is the primary of a shard: a pure function of the previous belief and the observations.
+ * Decides which node is the primary of a shard: a pure function of the previously accepted primary and the current observations.
  *
- * @param belief what to believe from now on
- * @param why on what grounds another node was accepted, for people; null if none was
+ * <p>A <em>history</em> is a replication ID; a promoted replica's new history descends from its old primary's. A <em>reporter</em> names
+ * the primary with a configuration epoch: each sentinel is one, and so is the merged slot map of a cluster.
+ *
+ * @param accepted the primary from now on
+ * @param changeReason why another node was accepted, for the log; null if none was
  */
 public record PrimaryDecision(
-        PrimaryBelief belief, @Nullable String why) {
-    /* No report about another node is enough: every rule ends with the node's own answer that it is a primary. In order:
+        AcceptedPrimary accepted, @Nullable String changeReason) {
+    /* A report about a node is never enough: every rule also requires the node's own reply that it is a primary. In order:
      *
-     *  1. A majority of all witnesses (the sentinels; or the map of a cluster, which is one witness and names the node that claims the
-     *     shard's slots) names another node in a higher epoch than any accepted before: it is the primary, even while the old one
-     *     still answers (it is being demoted and does not know it yet).
-     *  2. The primary answers as a primary: it stays. Its history may be a new one (restarted in place, or its address has moved). But
-     *     if the history is an older one, the address has led back to a replaced primary. That counts only after PATIENCE. So does
-     *     an unrelated one while the address may lead to other servers too: a pod that has restarted empty calls itself a primary.
-     *  3. It is silent, says that it is a replica, or is such an older one. Then, from the strongest evidence to the weakest:
-     *     a. any witness names another in a higher epoch: epochs are only handed out by a majority, so this is news;
-     *     b. it follows a primary now, in whose history it is. But if the address has led to another process, which follows a
-     *        replaced primary, that too counts only after PATIENCE. So does an unrelated primary, since a seed may be about to move;
-     *     c. another primary continues its history: a node that was promoted a moment ago. Sentinels report it 0.75 to 2 s later, the
-     *        other nodes of a cluster within a heartbeat of their bus. The same history under another address is the same primary.
-     *        Where no node shows a history, any other primary will do, once the former is demoted or has been silent for PATIENCE;
-     *     d. a majority has named another for PATIENCE: an aborted failover, or sentinels that were set up again. In a cluster: slots
-     *        that were handed back without a new epoch (DELSLOTS, ADDSLOTS).
-     *     e. sentinels that were never seen before name, for as long, a primary whose history is unrelated to the present one: the
-     *        whole deployment was set up again, and its epochs start again too. One such sentinel is enough, as at start, since the
-     *        former group will never have a majority again. A sentinel that was cut off from its group and names an old primary does
-     *        not count: it has kept its id and lists the others. Nor does an old primary that a sentinel without its state names: its
-     *        history is related to the present one.
-     *  4. Else the old one stays, silent; or, if it said that it is a replica, there is none.
+     * 1. A majority of all reporters names another node in a higher epoch than any accepted before. It is the primary, even while the old
+     * one still replies (it is being demoted and does not know it yet).
      *
-     * An epoch alone does not make news: after two failovers in short order the second may be known by 3c while the first
-     * is still being announced. A node whose history the present one continues is older, whatever the epoch.
+     * 2. The primary replies as a primary: it stays, even with a new history (it restarted, or its address has moved). But it is "stale",
+     * and accepted only after the grace period, if its history is an ancestor: the address has led back to a replaced primary. The same
+     * holds for an unrelated history while the address may also lead to other servers: a pod that has restarted empty is a primary too.
      *
-     * So an old primary that comes back and still calls itself primary changes nothing: its history does not continue the present one
-     * (3c), and witnesses that name it are either fewer or in an older epoch (1, 3a). In a cluster its own claim has the lower epoch,
-     * so that the map does not name it at all.
+     * 3. The primary is unreachable, a replica, or stale. Then, from the strongest evidence to the weakest:
      *
-     * Rule 3c must not accept a replica that an operator detached (REPLICAOF NO ONE) for a backup. Such a stray called itself primary
-     * while the real one demonstrably still was, which the successor of a dead primary cannot do. A primary that stalls
-     * during the detach gives no such proof. But sentinels flag a primary before they replace it, so 3c waits for that. */
+     * 3a. Any reporter names another node in a higher epoch. Only a majority grants epochs, so one report is enough.
+     *
+     * 3b. It now replicates from a primary, whose history it has. This waits for the grace period if the address has led to another process
+     * that follows a replaced primary, or if the followed primary is unrelated, since a seed (an address in the URI) may be about to move.
+     *
+     * 3c. Another primary continues its history, and so was just promoted. Sentinels report that 0.75 to 2 s later, cluster nodes within a
+     * bus heartbeat. The same history at another address is the same primary. If no node reports a history, any other primary is accepted
+     * once the former is demoted or has been unreachable for the grace period.
+     *
+     * 3d. After the grace period, a majority names another node: an aborted failover, recreated sentinels, or cluster slots that were
+     * reassigned without a new epoch (DELSLOTS, ADDSLOTS).
+     *
+     * 3e. After the grace period, sentinels never seen before name a primary with an unrelated history: the deployment was recreated, and
+     * its epochs restart. One such sentinel is enough, as at startup, since the former group will never have a majority again. A
+     * partitioned sentinel does not count: it has kept its ID and lists the others. Nor does an old primary named by a sentinel that lost
+     * its state: its history is related.
+     *
+     * 4. Otherwise the unreachable primary stays. If it has become a replica, there is none.
+     *
+     * A higher epoch alone is not enough: after two quick failovers, 3c may find the second while the first is still being announced. A
+     * node whose history is an ancestor of the current one is older, whatever the epoch.
+     *
+     * So an old primary that returns changes nothing: its history does not continue the current one (3c), and reporters that name it are a
+     * minority or in an older epoch (1, 3a). In a cluster its claim has the lower epoch, so the map does not name it.
+     *
+     * Rule 3c must not accept a replica that an operator detached (REPLICAOF NO ONE) for a backup. A detached node was a primary while the
+     * real one provably still was, which a dead primary's successor cannot be. If the primary stalls during the detach, that proof is
+     * missing. But sentinels flag a primary before they replace it, so 3c waits for that flag. */
 
-    public static final long PATIENCE = Duration.ofSeconds(10).toNanos();
+    public static final long GRACE_PERIOD_NANOS = Duration.ofSeconds(10).toNanos();
 
-    private static final String OLDER = "for 10 s it has led only to a primary that a failover had replaced";
+    private static final String REPLACED_PRIMARY_REASON =
+            "for 10 s it has led only to a primary that a failover had replaced";
 
     /** Whether a primary that a failover had replaced is accepted again. */
-    public boolean goesBack() {
-        return OLDER.equals(why);
+    public boolean revertsToReplacedPrimary() {
+        return REPLACED_PRIMARY_REASON.equals(changeReason);
     }
 
-    public static PrimaryDecision of(PrimaryBelief before, Evidence evidence, long now) {
-        if (before.primary() == null) {
-            return evidence.settled() ? first(before, evidence, now) : new PrimaryDecision(before, null);
+    public static PrimaryDecision of(AcceptedPrimary previous, ShardObservations observations, long nowNanos) {
+        if (previous.primary() == null) {
+            return observations.discoveryComplete()
+                    ? initialDecision(previous, observations, nowNanos)
+                    : new PrimaryDecision(previous, null);
         }
-        NamedPrimary majority = evidence.majority();
-        if (majority != null && isNews(majority, before, evidence)) {
-            return accept(majority.primary(), majority.epoch(), evidence, now, "a majority names it in a newer epoch");
+        // Rule 1.
+        NamedPrimary majority = observations.namedByMajority();
+        if (majority != null && isConfirmedNewerPrimary(majority, previous, observations)) {
+            return accept(
+                    majority.primary(),
+                    majority.epoch(),
+                    observations,
+                    nowNanos,
+                    "a majority names it in a newer epoch");
         }
-        NodeState current = evidence.node(before.primary());
-        boolean older = current != null && isOlder(current, before, evidence);
-        if (current != null && current.answersAsPrimary() && !older) {
-            return new PrimaryDecision(stillPrimary(before, current, evidence, now), null);
+        // Rule 2.
+        NodeState current = observations.node(previous.primary());
+        boolean stale = current != null && isStalePrimary(current, previous, observations);
+        if (current != null && current.isReachablePrimary() && !stale) {
+            return new PrimaryDecision(reconfirm(previous, current, observations, nowNanos), null);
         }
-        PrimaryDecision successor = successor(before, current, evidence, now);
+        PrimaryDecision successor = findSuccessor(previous, current, observations, nowNanos);
         if (successor != null) {
             return successor;
         }
-        boolean outOfPatience = now - before.verifiedAt() >= PATIENCE;
-        if (outOfPatience && older) {
-            return accept(before.primary(), before.epoch(), evidence, now, OLDER);
+        boolean graceExpired = nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS;
+        if (graceExpired && stale) {
+            return accept(previous.primary(), previous.epoch(), observations, nowNanos, REPLACED_PRIMARY_REASON);
         }
-        if (outOfPatience && majority != null && !majority.primary().equals(before.primary())) {
-            if (evidence.answersAsPrimary(majority.primary())) {
+        // Rule 3d.
+        if (graceExpired && majority != null && !majority.primary().equals(previous.primary())) {
+            if (observations.isReachablePrimary(majority.primary())) {
                 return accept(
                         majority.primary(),
                         majority.epoch(),
-                        evidence,
-                        now,
+                        observations,
+                        nowNanos,
                         "the former primary stays away and a majority names this one");
             }
         }
-        NamedPrimary newest = evidence.newest();
-        if (outOfPatience
+        // Rule 3e.
+        NamedPrimary newest = observations.namedInHighestEpoch();
+        if (graceExpired
                 && newest != null
-                && evidence.strangers()
-                && isOfAnotherDeployment(newest, before, evidence)) {
+                && observations.newSentinelGroup()
+                && isOfAnotherDeployment(newest, previous, observations)) {
             return accept(
                     newest.primary(),
                     newest.epoch(),
-                    evidence,
-                    now,
+                    observations,
+                    nowNanos,
                     "the deployment was set up again: other sentinels name another primary with other data");
         }
-        boolean demoted = older || (current != null && current.answersAsReplica());
-        return new PrimaryDecision(demoted ? before.asDemoted() : before, null);
+        // Rule 4.
+        boolean demoted = stale || (current != null && current.isReachableReplica());
+        return new PrimaryDecision(demoted ? previous.asDemoted() : previous, null);
     }
 
-    private static boolean isOlder(NodeState current, PrimaryBelief before, Evidence evidence) {
+    private static boolean isStalePrimary(NodeState current, AcceptedPrimary previous, ShardObservations observations) {
         String history = historyOf(current);
-        boolean continues =
-                history.equals(before.history()) || evidence.histories().descends(history, before.history());
-        return current.answersAsPrimary()
-                && (evidence.histories().descends(before.history(), history)
-                        || (evidence.mayLeadElsewhere() && !continues));
+        boolean continues = history.equals(previous.history())
+                || observations.histories().isDescendant(history, previous.history());
+        return current.isReachablePrimary()
+                && (observations.histories().isDescendant(previous.history(), history)
+                        || (observations.formerProcessMayRemain() && !continues));
     }
 
     /** Empty if the node shows none. */
@@ -124,152 +145,177 @@ public record PrimaryDecision(
     }
 
     /** The first decision: the primary that is named in the highest epoch, unless an answering node has succeeded it. */
-    private static PrimaryDecision first(PrimaryBelief before, Evidence evidence, long now) {
-        NamedPrimary word = evidence.newest();
-        NodeState named = word == null ? null : evidence.node(word.primary());
-        if (word == null || named == null || named.role() == null) {
-            return new PrimaryDecision(before, null);
+    private static PrimaryDecision initialDecision(
+            AcceptedPrimary previous, ShardObservations observations, long nowNanos) {
+        NamedPrimary report = observations.namedInHighestEpoch();
+        NodeState named = report == null ? null : observations.node(report.primary());
+        if (report == null || named == null || named.role() == null) {
+            return new PrimaryDecision(previous, null);
         }
-        PrimaryBelief start = new PrimaryBelief(named.address(), false, historyOf(named), word.epoch(), now, Set.of());
+        AcceptedPrimary start =
+                new AcceptedPrimary(named.address(), false, historyOf(named), report.epoch(), nowNanos, Set.of());
         // While the sentinels agree on a primary that is well, a second one is a replica that somebody has detached.
-        boolean agreed = evidence.words().size() > 1
-                && evidence.majority() != null
-                && evidence.words().stream().allMatch(other -> other.primary().equals(word.primary()));
-        PrimaryDecision newer = agreed && named.answersAsPrimary() ? null : successor(start, named, evidence, now);
+        boolean agreed = observations.namedPrimaries().size() > 1
+                && observations.namedByMajority() != null
+                && observations.namedPrimaries().stream()
+                        .allMatch(other -> other.primary().equals(report.primary()));
+        PrimaryDecision newer =
+                agreed && named.isReachablePrimary() ? null : findSuccessor(start, named, observations, nowNanos);
         if (newer != null) {
             return newer;
         }
-        return named.answersAsPrimary()
-                ? accept(named.address(), word.epoch(), evidence, now, "first seen")
-                : new PrimaryDecision(before, null);
+        return named.isReachablePrimary()
+                ? accept(named.address(), report.epoch(), observations, nowNanos, "first seen")
+                : new PrimaryDecision(previous, null);
     }
 
-    private static PrimaryBelief stillPrimary(PrimaryBelief before, NodeState current, Evidence evidence, long now) {
-        long epoch = before.epoch();
-        for (NamedPrimary word : evidence.words()) {
-            if (word.primary().equals(current.address())) {
-                epoch = Math.max(epoch, word.epoch());
+    private static AcceptedPrimary reconfirm(
+            AcceptedPrimary previous, NodeState current, ShardObservations observations, long nowNanos) {
+        long epoch = previous.epoch();
+        for (NamedPrimary report : observations.namedPrimaries()) {
+            if (report.primary().equals(current.address())) {
+                epoch = Math.max(epoch, report.epoch());
             }
         }
-        Set<String> strays = new HashSet<>();
-        for (NodeState node : evidence.all()) {
+        Set<String> detachedHistories = new HashSet<>();
+        for (NodeState node : observations.allNodes()) {
             String history = node.history();
-            boolean known = history != null && before.strays().contains(history);
-            if (!node.equals(current) && node.saysPrimary() && history != null) {
-                if (known || current.askedAt() > node.primarySince()) {
-                    strays.add(history);
+            boolean alreadyDetached =
+                    history != null && previous.detachedHistories().contains(history);
+            if (!node.equals(current) && node.hasPrimaryRole() && history != null) {
+                if (alreadyDetached || current.polledAtNanos() > node.primarySinceNanos()) {
+                    detachedHistories.add(history);
                 }
             }
         }
-        return new PrimaryBelief(current.address(), false, historyOf(current), epoch, now, strays);
+        return new AcceptedPrimary(current.address(), false, historyOf(current), epoch, nowNanos, detachedHistories);
     }
 
-    private static @Nullable PrimaryDecision successor(
-            PrimaryBelief before, @Nullable NodeState current, Evidence evidence, long now) {
-        NamedPrimary newest = evidence.newest();
-        if (newest != null && isNews(newest, before, evidence)) {
-            return accept(newest.primary(), newest.epoch(), evidence, now, "somebody names it in a newer epoch");
+    /** Applies rules 3a to 3c; null if none matches. */
+    private static @Nullable PrimaryDecision findSuccessor(
+            AcceptedPrimary previous, @Nullable NodeState current, ShardObservations observations, long nowNanos) {
+        NamedPrimary newest = observations.namedInHighestEpoch();
+        if (newest != null && isConfirmedNewerPrimary(newest, previous, observations)) {
+            return accept(
+                    newest.primary(), newest.epoch(), observations, nowNanos, "somebody names it in a newer epoch");
         }
-        if (current != null && current.answersAsReplica()) {
-            NodeState source = evidence.sourceOf(current);
-            NodeState followed = source != null ? source : evidence.followedBy(current);
-            if (followed != null && followed.answersAsPrimary() && continues(followed, current, before, evidence)) {
-                boolean ledBack =
-                        evidence.otherProcess() && evidence.histories().descends(before.history(), historyOf(followed));
-                boolean unrelated =
-                        evidence.atSeed() && !evidence.histories().related(before.history(), historyOf(followed));
-                if (!(ledBack || unrelated) || now - before.verifiedAt() >= PATIENCE) {
-                    String why = ledBack ? OLDER : "the former primary follows it";
-                    return accept(followed.address(), before.epoch(), evidence, now, why);
+        if (current != null && current.isReachableReplica()) {
+            NodeState source = observations.primaryWithHistoryOf(current);
+            NodeState followed = source != null ? source : observations.primaryOf(current);
+            if (followed != null
+                    && followed.isReachablePrimary()
+                    && continuesHistory(followed, current, previous, observations)) {
+                boolean followsReplacedPrimary = observations.processMayHaveChanged()
+                        && observations.histories().isDescendant(previous.history(), historyOf(followed));
+                boolean unrelated = observations.primaryAtSeed()
+                        && !observations.histories().areRelated(previous.history(), historyOf(followed));
+                if (!(followsReplacedPrimary || unrelated)
+                        || nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS) {
+                    String changeReason =
+                            followsReplacedPrimary ? REPLACED_PRIMARY_REASON : "the former primary follows it";
+                    return accept(followed.address(), previous.epoch(), observations, nowNanos, changeReason);
                 }
             }
         }
-        if (current != null && !current.reachable() && evidence.sentinelsKeep(current.address())) {
-            return moved(before, current, evidence, now);
+        if (current != null && !current.reachable() && observations.isHealthyForSentinels(current.address())) {
+            return findAtOtherAddress(previous, current, observations, nowNanos);
         }
         NodeState promoted = null;
-        for (NodeState node : evidence.all()) {
+        for (NodeState node : observations.allNodes()) {
             String history = node.history();
-            if (!node.address().equals(before.primary())
-                    && node.answersAsPrimary()
+            if (!node.address().equals(previous.primary())
+                    && node.isReachablePrimary()
                     && history != null
-                    && !before.strays().contains(history)
-                    && evidence.histories().descends(history, before.history())) {
-                promoted = promoted == null ? node : better(promoted, node, evidence.histories());
+                    && !previous.detachedHistories().contains(history)
+                    && observations.histories().isDescendant(history, previous.history())) {
+                promoted = promoted == null ? node : preferredSuccessor(promoted, node, observations.histories());
             }
         }
         return promoted == null
-                ? moved(before, current, evidence, now)
-                : accept(promoted.address(), before.epoch(), evidence, now, "it continues the former one's history");
+                ? findAtOtherAddress(previous, current, observations, nowNanos)
+                : accept(
+                        promoted.address(),
+                        previous.epoch(),
+                        observations,
+                        nowNanos,
+                        "it continues the former one's history");
     }
 
     /** The primary under another address, as when a service swaps the nodes behind its endpoints for writes and for reads. */
-    private static @Nullable PrimaryDecision moved(
-            PrimaryBelief before, @Nullable NodeState current, Evidence evidence, long now) {
-        boolean gone = (current != null && current.answersAsReplica()) || now - before.verifiedAt() >= PATIENCE;
-        boolean known = !before.history().isEmpty();
-        if ((current != null && current.answersAsPrimary() && historyOf(current).equals(before.history()))
-                || !(known || gone)) {
+    private static @Nullable PrimaryDecision findAtOtherAddress(
+            AcceptedPrimary previous, @Nullable NodeState current, ShardObservations observations, long nowNanos) {
+        boolean gone = (current != null && current.isReachableReplica())
+                || nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS;
+        boolean historyKnown = !previous.history().isEmpty();
+        if ((current != null
+                        && current.isReachablePrimary()
+                        && historyOf(current).equals(previous.history()))
+                || !(historyKnown || gone)) {
             return null;
         }
-        return evidence.all().stream()
-                .filter(node -> node.answersAsPrimary() && historyOf(node).equals(before.history()))
+        return observations.allNodes().stream()
+                .filter(node -> node.isReachablePrimary() && historyOf(node).equals(previous.history()))
                 // An older answer may have come from the dead primary, under a second name.
-                .filter(node -> node.askedAt() - before.verifiedAt() > 0)
+                .filter(node -> node.polledAtNanos() - previous.verifiedAtNanos() > 0)
                 .map(NodeState::address)
                 .min(Comparator.naturalOrder())
                 .map(address -> accept(
                         address,
-                        before.epoch(),
-                        evidence,
-                        now,
-                        known ? "it has the same history" : "it is a primary, and no history speaks against it"))
+                        previous.epoch(),
+                        observations,
+                        nowNanos,
+                        historyKnown ? "it has the same history" : "it is a primary, and no history speaks against it"))
                 .orElse(null);
     }
 
-    private static boolean continues(NodeState followed, NodeState current, PrimaryBelief before, Evidence evidence) {
+    private static boolean continuesHistory(
+            NodeState followed, NodeState current, AcceptedPrimary previous, ShardObservations observations) {
         String history = historyOf(followed);
-        return history.equals(current.history()) || evidence.histories().descends(history, before.history());
+        return history.equals(current.history()) || observations.histories().isDescendant(history, previous.history());
     }
 
-    /** Of two successors the one that came later, else the one that kept more, else the lower address. */
-    private static NodeState better(NodeState one, NodeState other, HistoryGraph histories) {
+    /** Of two successors, the descendant, else the one that forked later and so kept more writes, else the lower address. */
+    private static NodeState preferredSuccessor(NodeState one, NodeState other, HistoryGraph histories) {
         ReplicationInfo oneInfo = Objects.requireNonNull(one.info());
         ReplicationInfo otherInfo = Objects.requireNonNull(other.info());
         String oneHistory = oneInfo.position().history();
         String otherHistory = otherInfo.position().history();
-        if (histories.descends(oneHistory, otherHistory)) {
+        if (histories.isDescendant(oneHistory, otherHistory)) {
             return one;
         }
-        if (histories.descends(otherHistory, oneHistory)) {
+        if (histories.isDescendant(otherHistory, oneHistory)) {
             return other;
         }
-        int byCut = Long.compare(oneInfo.parentCut(), otherInfo.parentCut());
-        int order = byCut != 0 ? byCut : other.address().compareTo(one.address());
+        int byForkOffset = Long.compare(oneInfo.parentCut(), otherInfo.parentCut());
+        int order = byForkOffset != 0 ? byForkOffset : other.address().compareTo(one.address());
         return order >= 0 ? one : other;
     }
 
-    /** Whether a witness names another node in a newer epoch, and that node confirms it. */
-    private static boolean isNews(NamedPrimary word, PrimaryBelief before, Evidence evidence) {
-        String history = historyOfOtherPrimary(word, before, evidence);
-        return word.epoch() > before.epoch()
+    /** Whether a reporter names another node in a newer epoch, and that node confirms it. */
+    private static boolean isConfirmedNewerPrimary(
+            NamedPrimary report, AcceptedPrimary previous, ShardObservations observations) {
+        String history = historyOfOtherPrimary(report, previous, observations);
+        return report.epoch() > previous.epoch()
                 && history != null
-                && !evidence.histories().descends(before.history(), history);
+                && !observations.histories().isDescendant(previous.history(), history);
     }
 
-    private static boolean isOfAnotherDeployment(NamedPrimary word, PrimaryBelief before, Evidence evidence) {
-        String history = historyOfOtherPrimary(word, before, evidence);
-        return history != null && !evidence.histories().related(history, before.history());
+    private static boolean isOfAnotherDeployment(
+            NamedPrimary report, AcceptedPrimary previous, ShardObservations observations) {
+        String history = historyOfOtherPrimary(report, previous, observations);
+        return history != null && !observations.histories().areRelated(history, previous.history());
     }
 
     /** Null unless the named node differs from the present primary and answers as a primary. */
-    private static @Nullable String historyOfOtherPrimary(NamedPrimary word, PrimaryBelief before, Evidence evidence) {
-        NodeState named = word.primary().equals(before.primary()) ? null : evidence.node(word.primary());
-        return named != null && named.answersAsPrimary() ? historyOf(named) : null;
+    private static @Nullable String historyOfOtherPrimary(
+            NamedPrimary report, AcceptedPrimary previous, ShardObservations observations) {
+        NodeState named = report.primary().equals(previous.primary()) ? null : observations.node(report.primary());
+        return named != null && named.isReachablePrimary() ? historyOf(named) : null;
     }
 
-    private static PrimaryDecision accept(NodeAddress node, long epoch, Evidence evidence, long now, String why) {
-        String history = historyOf(Objects.requireNonNull(evidence.node(node)));
-        return new PrimaryDecision(new PrimaryBelief(node, false, history, epoch, now, Set.of()), why);
+    private static PrimaryDecision accept(
+            NodeAddress node, long epoch, ShardObservations observations, long nowNanos, String changeReason) {
+        String history = historyOf(Objects.requireNonNull(observations.node(node)));
+        return new PrimaryDecision(new AcceptedPrimary(node, false, history, epoch, nowNanos, Set.of()), changeReason);
     }
 }

@@ -9,32 +9,33 @@ import org.jspecify.annotations.Nullable;
 public final class ReplicaCheck {
 
     /** A replica that is more bytes behind would need longer to catch up than writes should wait. */
-    public static final long FAR_BEHIND = 16L << 20;
+    public static final long MAX_LAG_BYTES = 16L << 20;
 
     private ReplicaCheck() {}
 
-    /** What speaks against a replica, in words that follow "it"; null if nothing does. */
+    /** Why the replica must not be promoted, as a phrase that follows its address in a message; null if it may be. */
     public static @Nullable String objection(
-            NodeAddress primary, ReplicationInfo leads, NodeAddress replica, ReplicationInfo copy) {
-        if (copy.role() != Role.REPLICA) {
+            NodeAddress primary, ReplicationInfo primaryInfo, NodeAddress replica, ReplicationInfo replicaInfo) {
+        if (replicaInfo.role() != Role.REPLICA) {
             return "says that it is a primary";
         }
-        if (copy.syncInProgress()) {
+        if (replicaInfo.syncInProgress()) {
             return "is receiving a full copy; wait until it has it";
         }
-        if (!copy.linkUp()) {
+        if (!replicaInfo.linkUp()) {
             return "has lost its link to its primary; wait until that is up again";
         }
-        if (!isOf(primary, leads, replica, copy)) {
-            return "follows " + copy.primary() + " instead of " + primary;
+        if (!isReplicaOf(primary, primaryInfo, replica, replicaInfo)) {
+            return "follows " + replicaInfo.primary() + " instead of " + primary;
         }
-        if (!copy.position().history().equals(leads.position().history())) {
-            return "is in another history (" + copy.position().brief() + ") than its primary ("
-                    + leads.position().brief() + "); wait until it is in sync";
+        if (!replicaInfo.position().history().equals(primaryInfo.position().history())) {
+            return "is in another history (" + replicaInfo.position().brief() + ") than its primary ("
+                    + primaryInfo.position().brief() + "); wait until it is in sync";
         }
-        long behind = leads.position().offset() - copy.position().offset();
-        return behind > FAR_BEHIND
-                ? "is " + (behind >> 20) + " MiB behind; wait until it has caught up to " + (FAR_BEHIND >> 20) + " MiB"
+        long lagBytes = primaryInfo.position().offset() - replicaInfo.position().offset();
+        return lagBytes > MAX_LAG_BYTES
+                ? "is " + (lagBytes >> 20) + " MiB behind; wait until it has caught up to " + (MAX_LAG_BYTES >> 20)
+                        + " MiB"
                 : null;
     }
 
@@ -42,7 +43,10 @@ public final class ReplicaCheck {
      * Whether the replica follows this primary. The replica may name it by a host name that this process does not know, so the primary's
      * list of attached replicas counts as well.
      */
-    public static boolean isOf(NodeAddress primary, ReplicationInfo leads, NodeAddress replica, ReplicationInfo copy) {
-        return copy.primary() == null || copy.primary().equals(primary) || ReplicationAddresses.lists(leads, replica);
+    public static boolean isReplicaOf(
+            NodeAddress primary, ReplicationInfo primaryInfo, NodeAddress replica, ReplicationInfo replicaInfo) {
+        return replicaInfo.primary() == null
+                || replicaInfo.primary().equals(primary)
+                || ReplicationAddresses.hasOnlineReplica(primaryInfo, replica);
     }
 }

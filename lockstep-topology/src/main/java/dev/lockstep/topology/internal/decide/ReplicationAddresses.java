@@ -12,7 +12,8 @@ public final class ReplicationAddresses {
     private ReplicationAddresses() {}
 
     /** A copy with every address as this process reaches it. */
-    public static ReplicationInfo translated(ReplicationInfo info, UnaryOperator<NodeAddress> translation) {
+    public static ReplicationInfo withTranslatedAddresses(
+            ReplicationInfo info, UnaryOperator<NodeAddress> translation) {
         List<AttachedReplica> reached = info.replicas().stream()
                 .map(r -> new AttachedReplica(translation.apply(r.address()), r.online(), r.offset(), r.lagSeconds()))
                 .toList();
@@ -30,8 +31,8 @@ public final class ReplicationAddresses {
                 reached);
     }
 
-    /** Whether a primary says that this replica is attached to it and has had its copy. */
-    public static boolean lists(ReplicationInfo info, NodeAddress replica) {
+    /** Whether this primary lists the replica as online. */
+    public static boolean hasOnlineReplica(ReplicationInfo info, NodeAddress replica) {
         return info.replicas().stream()
                 .anyMatch(attached -> attached.online() && attached.address().equals(replica));
     }

@@ -14,137 +14,134 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which node owns which slot of a Redis Cluster, and which nodes are members: a pure function of the previous decision and the
- * replies of all nodes that answer.
+ * Merges the {@code CLUSTER NODES} replies of all reachable nodes into one view of a Redis Cluster's slot owners and members. A pure
+ * function of the previous decision and the replies.
  *
- * @param nodes every member by its id, as it is best known: by its own reply if it answers, at the address where others find it
- * @param informed whether more than half of the primaries with slots were heard; if not, no node is dropped
+ * @param nodes every member by ID, from its own reply if there is one, with the address at which it is reached
+ * @param majorityReplied whether more than half of the primaries with slots replied; if not, no node is dropped
  */
-public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean informed) {
-    /* A cluster has no place where its map is kept: every node has its own, and they differ while something happens. But
-     * each claim to slots comes with an epoch, and epochs say which claim is the later one:
+public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean majorityReplied) {
+    /* Every node has its own slot map, and the maps differ during changes. Configuration epochs order the claims to a slot:
+     * - A failover takes a new highest epoch, granted by a majority of the primaries (TAKEOVER takes it without a vote).
+     * - A slot migration gives the new owner a higher epoch too (SETSLOT NODE on the importing side).
+     * - So the map of a partitioned or frozen node loses, however many nodes report it, and a returning primary does not get its slots
+     * back.
      *
-     *  - a failover takes an epoch that a majority of the primaries grants once, higher than any before; TAKEOVER takes
-     *    the next one without asking;
-     *  - a slot that moves makes its new owner take a higher epoch too (SETSLOT NODE on the importing side);
-     *  - so a map from before, of a node that was cut off or frozen, has the lower epochs and loses, however many nodes still report
-     *    it, and a primary that comes back does not get its slots back.
+     * Claims: for each node, the entry with the highest epoch counts. On a tie its own entry wins, because only that shows which slots it
+     * gave away (which does not change its epoch); then the latest. Each slot goes to the claim with the highest epoch.
      *
-     * For each node the statement of the highest epoch counts. Among equals the node's own statement wins, because only that shows
-     * which slots it gave away (giving a slot away does not change its epoch). After that the latest statement wins. Then each slot
-     * goes to the claim of the highest epoch.
+     * Stability: a decision stays when its source becomes unreachable and only older maps remain. A slot keeps its owner until a claim with
+     * a higher epoch appears, until a majority has replied and no reply lists the owner (FORGET), or until the owner itself reports, in no
+     * lower epoch, that the slot has another owner or none (DELSLOTS needs no epoch). The old owner's report of the new owner then counts
+     * too: it is the first to know where the slot went, though not in which epoch, while other nodes may still name a much earlier owner.
      *
-     * A decision stays when the node that reported it falls silent and only older maps are left. A slot stays with its owner until a
-     * claim of a higher epoch comes, until an informed view no longer knows the owner (FORGET), or until the owner itself reports, in
-     * no lower epoch, that the slot has another owner or none (DELSLOTS needs no epoch). In that case the old owner's report about the
-     * new owner counts too. The old owner is the first to know where the slot went, though not yet in which epoch, and all other nodes
-     * may still name a much earlier owner.
+     * Members: a node's own entry decides its role and its primary. A reply counts only if its sender was a member before, or is listed in
+     * a reply that counts, since an address may now belong to another cluster.
      *
-     * A node knows its role and its primary before any other node does, so for these its own statement counts first. A node whose
-     * address now belongs to another cluster is ignored: a reply counts only if its sender was a member before, or is listed in a
-     * reply that counts.
-     *
-     * The id identifies a node. Its address may change: a restarted container has another IP address, and may have the same name. But
-     * the callers know a node by its address. So the node keeps the address at which it was found, whatever is announced later, until
-     * that address takes no connection or another node answers there. Then the node gets its announced address or, if that takes no
-     * connection either, the address at which it answers. */
+     * Addresses: a node's address may change, as when a container restarts, but callers know nodes by address. So a node keeps its address,
+     * whatever is announced later, until that accepts no connection or another node replies there. It then gets its announced address or,
+     * if that fails too, the address at which it replies. */
 
     public static final SlotDecision NONE = new SlotDecision(SlotMap.NONE, Map.of(), false);
 
-    private record Statement(ClusterNode node, long askedAt) {}
+    /** One line of one reply. */
+    private record NodeEntry(ClusterNode node, long polledAtNanos) {}
 
-    private static final Comparator<Statement> BY_EPOCH = Comparator.comparingLong(
-                    (Statement statement) -> statement.node().epoch())
-            .thenComparing(statement -> statement.node().own())
-            .thenComparingLong(Statement::askedAt);
+    private static final Comparator<NodeEntry> BY_EPOCH = Comparator.comparingLong(
+                    (NodeEntry entry) -> entry.node().epoch())
+            .thenComparing(entry -> entry.node().myself())
+            .thenComparingLong(NodeEntry::polledAtNanos);
 
-    private static final Comparator<Statement> BY_NEARNESS = Comparator.comparing(
-                    (Statement statement) -> statement.node().own())
-            .thenComparingLong(statement -> statement.node().epoch())
-            .thenComparingLong(Statement::askedAt);
+    private static final Comparator<NodeEntry> BY_SELF_REPORT = Comparator.comparing(
+                    (NodeEntry entry) -> entry.node().myself())
+            .thenComparingLong(entry -> entry.node().epoch())
+            .thenComparingLong(NodeEntry::polledAtNanos);
 
     public SlotDecision {
         nodes = Map.copyOf(nodes);
     }
 
     /** @param disconnected addresses to which no connection can be made now */
-    public static SlotDecision of(SlotDecision before, List<ClusterReply> heard, Set<NodeAddress> disconnected) {
+    public static SlotDecision of(SlotDecision previous, List<ClusterReply> allReplies, Set<NodeAddress> disconnected) {
         List<ClusterReply> withSlots =
-                heard.stream().filter(SlotDecision::knowsSlots).toList();
-        // Nodes without any slot are no cluster to be loyal to: a seed may have led to a node that has just been
-        // replaced.
-        boolean begins = before.slots.claims().isEmpty() && !withSlots.isEmpty();
-        return begins ? next(NONE, withSlots, disconnected) : next(before, heard, disconnected);
+                allReplies.stream().filter(SlotDecision::knowsSlots).toList();
+        // Start over if the previous members had no slots: a seed may have led to a node that has just been replaced.
+        boolean firstWithSlots = previous.slots.claims().isEmpty() && !withSlots.isEmpty();
+        return firstWithSlots ? merge(NONE, withSlots, disconnected) : merge(previous, allReplies, disconnected);
     }
 
     private static boolean knowsSlots(ClusterReply reply) {
-        return reply.map().nodes().stream().anyMatch(node -> !node.slots().isEmpty());
+        return reply.slotMap().nodes().stream().anyMatch(node -> !node.slots().isEmpty());
     }
 
-    private static SlotDecision next(SlotDecision before, List<ClusterReply> heard, Set<NodeAddress> disconnected) {
-        List<ClusterReply> replies = members(before, heard);
-        Map<String, List<Statement>> statements = new LinkedHashMap<>();
+    private static SlotDecision merge(
+            SlotDecision previous, List<ClusterReply> allReplies, Set<NodeAddress> disconnected) {
+        List<ClusterReply> replies = repliesOfMembers(previous, allReplies);
+        Map<String, List<NodeEntry>> entriesByNodeId = new LinkedHashMap<>();
         Set<String> listed = new HashSet<>();
         for (ClusterReply reply : replies) {
-            for (ClusterNode node : reply.map().nodes()) {
-                statements
+            for (ClusterNode node : reply.slotMap().nodes()) {
+                entriesByNodeId
                         .computeIfAbsent(node.id(), id -> new ArrayList<>())
-                        .add(new Statement(node, reply.askedAt()));
-                if (!node.own() || replies.size() == 1) {
+                        .add(new NodeEntry(node, reply.polledAtNanos()));
+                if (!node.myself() || replies.size() == 1) {
                     listed.add(node.id());
                 }
             }
         }
         Map<String, ClusterNode> claims = new HashMap<>();
-        Map<String, ClusterNode> nearest = new HashMap<>();
-        statements.forEach((id, aboutIt) -> {
-            claims.put(id, best(aboutIt, BY_EPOCH));
-            nearest.put(id, best(aboutIt, BY_NEARNESS));
+        Map<String, ClusterNode> preferredEntries = new HashMap<>();
+        entriesByNodeId.forEach((id, entries) -> {
+            claims.put(id, best(entries, BY_EPOCH));
+            preferredEntries.put(id, best(entries, BY_SELF_REPORT));
         });
-        boolean informed = informed(claims, nearest);
-        SlotMap slots = slots(before.slots, claims, own(replies), informed);
+        boolean majorityReplied = hasMajorityReplied(claims, preferredEntries);
+        SlotMap slots = assignSlots(previous.slots, claims, mapsByReporterId(replies), majorityReplied);
         // A node that only lists itself was removed, unless it owns slots, or no other node answers.
         Set<String> members = new HashSet<>(listed);
         members.addAll(slots.byOwner().keySet());
-        Places places = new Places(replies, disconnected);
+        AddressChooser addressChooser = new AddressChooser(replies, disconnected);
         Map<String, ClusterNode> nodes = new HashMap<>();
-        before.nodes.forEach((id, node) -> {
-            if (!informed || members.contains(id)) {
-                nodes.put(id, node.hearsay());
+        previous.nodes.forEach((id, node) -> {
+            if (!majorityReplied || members.contains(id)) {
+                nodes.put(id, node.withoutMyselfFlag());
             }
         });
-        nearest.forEach((id, node) -> {
-            if (!informed || members.contains(id)) {
-                nodes.put(id, places.locate(node, statements.getOrDefault(id, List.of()), before.nodes.get(id)));
+        preferredEntries.forEach((id, node) -> {
+            if (!majorityReplied || members.contains(id)) {
+                nodes.put(
+                        id,
+                        addressChooser.locate(
+                                node, entriesByNodeId.getOrDefault(id, List.of()), previous.nodes.get(id)));
             }
         });
-        return new SlotDecision(slots, nodes, informed);
+        return new SlotDecision(slots, nodes, majorityReplied);
     }
 
-    private static ClusterNode best(List<Statement> aboutIt, Comparator<Statement> order) {
-        return aboutIt.stream().max(order).orElseThrow().node();
+    private static ClusterNode best(List<NodeEntry> entries, Comparator<NodeEntry> order) {
+        return entries.stream().max(order).orElseThrow().node();
     }
 
     /** The replies of the nodes that belong to the cluster of the previous decision. */
-    private static List<ClusterReply> members(SlotDecision before, List<ClusterReply> heard) {
-        Set<String> known = new HashSet<>(before.slots.byOwner().keySet());
-        if (heard.stream()
-                .noneMatch(reply -> known.contains(reply.map().myself().id()))) {
-            known.addAll(before.nodes.keySet());
+    private static List<ClusterReply> repliesOfMembers(SlotDecision previous, List<ClusterReply> allReplies) {
+        Set<String> memberIds = new HashSet<>(previous.slots.byOwner().keySet());
+        if (allReplies.stream()
+                .noneMatch(reply -> memberIds.contains(reply.slotMap().myself().id()))) {
+            memberIds.addAll(previous.nodes.keySet());
         }
-        if (heard.stream()
-                .noneMatch(reply -> known.contains(reply.map().myself().id()))) {
-            return heard;
+        if (allReplies.stream()
+                .noneMatch(reply -> memberIds.contains(reply.slotMap().myself().id()))) {
+            return allReplies;
         }
         List<ClusterReply> trusted = new ArrayList<>();
-        List<ClusterReply> others = new ArrayList<>(heard);
+        List<ClusterReply> others = new ArrayList<>(allReplies);
         for (boolean grown = true; grown; ) {
             grown = false;
             for (ClusterReply reply : List.copyOf(others)) {
-                if (known.contains(reply.map().myself().id())) {
+                if (memberIds.contains(reply.slotMap().myself().id())) {
                     others.remove(reply);
                     trusted.add(reply);
-                    reply.map().nodes().forEach(node -> known.add(node.id()));
+                    reply.slotMap().nodes().forEach(node -> memberIds.add(node.id()));
                     grown = true;
                 }
             }
@@ -153,29 +150,33 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
     }
 
     /** The reply of each node that answers; the latest one if a node is polled at two addresses. */
-    private static Map<String, ClusterNodes> own(List<ClusterReply> replies) {
-        Map<String, ClusterNodes> own = new HashMap<>();
+    private static Map<String, ClusterNodes> mapsByReporterId(List<ClusterReply> replies) {
+        Map<String, ClusterNodes> maps = new HashMap<>();
         replies.stream()
-                .sorted(Comparator.comparingLong(ClusterReply::askedAt))
-                .forEach(reply -> own.put(reply.map().myself().id(), reply.map()));
-        return own;
+                .sorted(Comparator.comparingLong(ClusterReply::polledAtNanos))
+                .forEach(reply -> maps.put(reply.slotMap().myself().id(), reply.slotMap()));
+        return maps;
     }
 
-    private static boolean informed(Map<String, ClusterNode> claims, Map<String, ClusterNode> nearest) {
+    private static boolean hasMajorityReplied(
+            Map<String, ClusterNode> claims, Map<String, ClusterNode> preferredEntries) {
         long owners = 0;
-        long heard = 0;
+        long repliedOwners = 0;
         for (ClusterNode claim : claims.values()) {
             if (!claim.slots().isEmpty()) {
                 owners++;
-                ClusterNode near = nearest.get(claim.id());
-                heard += near != null && near.own() ? 1 : 0;
+                ClusterNode preferred = preferredEntries.get(claim.id());
+                repliedOwners += preferred != null && preferred.myself() ? 1 : 0;
             }
         }
-        return 2 * heard > owners;
+        return 2 * repliedOwners > owners;
     }
 
-    private static SlotMap slots(
-            SlotMap before, Map<String, ClusterNode> claims, Map<String, ClusterNodes> ownMaps, boolean informed) {
+    private static SlotMap assignSlots(
+            SlotMap previous,
+            Map<String, ClusterNode> claims,
+            Map<String, ClusterNodes> ownMaps,
+            boolean majorityReplied) {
         @Nullable String[] owners = new @Nullable String[KeySlot.COUNT];
         long[] epochs = new long[KeySlot.COUNT];
         for (ClusterNode claim : claims.values()) {
@@ -193,18 +194,18 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
             }
         }
         Map<String, @Nullable String[]> ownersByNode = new HashMap<>();
-        for (SlotMap.Claim accepted : before.claims()) {
+        for (SlotMap.Claim accepted : previous.claims()) {
             ClusterNodes reply = ownMaps.get(accepted.owner());
-            boolean isPast = reply != null && reply.myself().epoch() < accepted.epoch();
+            boolean isOutdated = reply != null && reply.myself().epoch() < accepted.epoch();
             @Nullable
-            String[] own = reply == null || isPast
+            String[] ownerView = reply == null || isOutdated
                     ? null
-                    : ownersByNode.computeIfAbsent(accepted.owner(), id -> reply.owners());
-            boolean gone = informed && !claims.containsKey(accepted.owner());
+                    : ownersByNode.computeIfAbsent(accepted.owner(), id -> reply.ownerIdsBySlot());
+            boolean ownerForgotten = majorityReplied && !claims.containsKey(accepted.owner());
             for (int slot = accepted.range().first(); slot <= accepted.range().last(); slot++) {
                 boolean newer = owners[slot] != null && epochs[slot] > accepted.epoch();
-                if (!newer && !gone) {
-                    owners[slot] = own == null ? accepted.owner() : own[slot];
+                if (!newer && !ownerForgotten) {
+                    owners[slot] = ownerView == null ? accepted.owner() : ownerView[slot];
                     epochs[slot] = accepted.epoch();
                 }
             }
@@ -212,42 +213,42 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
         return SlotMap.of(owners, epochs);
     }
 
-    /** The addresses at which nodes answer, and those that take no connection. */
-    private static final class Places {
-        private final Map<NodeAddress, String> answering = new HashMap<>();
+    /** Chooses each node's address, from the addresses at which nodes reply and those that accept no connection. */
+    private static final class AddressChooser {
+        private final Map<NodeAddress, String> nodeIdByAddress = new HashMap<>();
         private final Set<NodeAddress> disconnected;
 
-        Places(List<ClusterReply> replies, Set<NodeAddress> disconnected) {
-            replies.forEach(
-                    reply -> answering.put(reply.asked(), reply.map().myself().id()));
+        AddressChooser(List<ClusterReply> replies, Set<NodeAddress> disconnected) {
+            replies.forEach(reply -> nodeIdByAddress.put(
+                    reply.polledAddress(), reply.slotMap().myself().id()));
             this.disconnected = disconnected;
         }
 
-        /** The node with the address at which it is reached. Other nodes' statements supply addresses that its own lacks. */
-        ClusterNode locate(ClusterNode node, List<Statement> aboutIt, @Nullable ClusterNode before) {
+        /** The node with the address at which it is reached. Other nodes' entries supply addresses that its own lacks. */
+        ClusterNode locate(ClusterNode node, List<NodeEntry> entries, @Nullable ClusterNode previous) {
             NodeAddress announced = node.address();
             NodeAddress alias = node.alias();
-            for (Statement statement : aboutIt) {
-                announced = announced == null ? statement.node().address() : announced;
-                alias = alias == null ? statement.node().alias() : alias;
+            for (NodeEntry entry : entries) {
+                announced = announced == null ? entry.node().address() : announced;
+                alias = alias == null ? entry.node().alias() : alias;
             }
-            NodeAddress known = before == null ? null : before.address();
-            if (known != null && isOpenTo(node, known)) {
-                return node.at(known, known.equals(announced) ? alias : announced);
+            NodeAddress previousAddress = previous == null ? null : previous.address();
+            if (previousAddress != null && mayBeAt(node, previousAddress)) {
+                return node.withAddresses(previousAddress, previousAddress.equals(announced) ? alias : announced);
             }
-            NodeAddress found = announced != null && isOpenTo(node, announced) ? announced : whereItAnswers(node);
-            NodeAddress best = found != null ? found : announced != null ? announced : known;
-            return node.at(best, best == null || best.equals(announced) ? alias : announced);
+            NodeAddress usable = announced != null && mayBeAt(node, announced) ? announced : replyingAddressOf(node);
+            NodeAddress best = usable != null ? usable : announced != null ? announced : previousAddress;
+            return node.withAddresses(best, best == null || best.equals(announced) ? alias : announced);
         }
 
         /** Whether the node may be there: it answers there, or no node has answered there yet. */
-        private boolean isOpenTo(ClusterNode node, NodeAddress address) {
-            String there = answering.get(address);
-            return there == null ? !disconnected.contains(address) : there.equals(node.id());
+        private boolean mayBeAt(ClusterNode node, NodeAddress address) {
+            String idAtAddress = nodeIdByAddress.get(address);
+            return idAtAddress == null ? !disconnected.contains(address) : idAtAddress.equals(node.id());
         }
 
-        private @Nullable NodeAddress whereItAnswers(ClusterNode node) {
-            return answering.entrySet().stream()
+        private @Nullable NodeAddress replyingAddressOf(ClusterNode node) {
+            return nodeIdByAddress.entrySet().stream()
                     .filter(entry -> entry.getValue().equals(node.id()))
                     .map(Map.Entry::getKey)
                     .min(Comparator.naturalOrder())

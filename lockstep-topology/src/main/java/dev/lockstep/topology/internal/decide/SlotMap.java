@@ -35,10 +35,10 @@ public record SlotMap(List<Claim> claims) {
         List<Claim> claims = new ArrayList<>();
         int first = 0;
         for (int slot = 1; slot <= KeySlot.COUNT; slot++) {
-            boolean ends = slot == KeySlot.COUNT
+            boolean rangeEnds = slot == KeySlot.COUNT
                     || !Objects.equals(owners[slot], owners[first])
                     || epochs[slot] != epochs[first];
-            if (ends) {
+            if (rangeEnds) {
                 String owner = owners[first];
                 if (owner != null) {
                     claims.add(new Claim(new SlotRange(first, slot - 1), owner, epochs[first]));

@@ -13,7 +13,7 @@ import dev.lockstep.topology.internal.decide.ClusterNodes;
 import dev.lockstep.topology.internal.decide.ClusterReply;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
-import dev.lockstep.topology.internal.decide.ShardRoster;
+import dev.lockstep.topology.internal.decide.ShardLayout;
 import dev.lockstep.topology.internal.decide.SlotDecision;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
@@ -33,59 +33,65 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The shards of a Redis Cluster, according to the slot maps of its nodes.
+ * Tracks the shards of a Redis Cluster, based on the slot maps ({@code CLUSTER NODES} replies) of its nodes.
  *
- * <p>Each {@link #duty} first reads the new maps: slot owners, shard members, and nodes to probe. Then each shard polls its members and
- * decides on its primary. The map is the witness of that decision, as sentinels are elsewhere.
+ * <p>Each {@link #poll} merges the latest maps into a {@link SlotDecision} (slot owners and members), groups the nodes into shards, and
+ * keeps one probe (a polling connection) per node. Each shard's {@link ShardTracker} then verifies its primary. The merged map names the
+ * expected primary, as sentinels do in a Sentinel group.
  */
 final class ClusterShards implements Shards {
 
     private static final Logger LOG = LoggerFactory.getLogger(ClusterShards.class);
 
-    /** How many primaries of other shards are asked more often for their maps while a shard has lost its primary. */
-    private static final int WITNESSES = 3;
+    /** How many primaries of healthy shards are polled faster for their slot maps while a shard has lost its primary. */
+    private static final int MAX_FAILOVER_OBSERVERS = 3;
 
-    private static final long URGENT_MAP = Duration.ofMillis(200).toNanos();
+    private static final long FAILOVER_MAP_INTERVAL_NANOS =
+            Duration.ofMillis(200).toNanos();
 
     private final ProbeContext context;
-    private final DataNodes nodes;
-    private final Map<String, ShardWatch> watches = new LinkedHashMap<>();
-    private final Set<NodeAddress> candidates = new HashSet<>();
+    private final NodeProbes nodes;
+    private final Map<String, ShardTracker> trackersByShard = new LinkedHashMap<>();
+    /** Unknown addresses that callers have reported, for example from a redirection. */
+    private final Set<NodeAddress> addressesToDiscover = new HashSet<>();
 
     /** When the first map was read; meaningless before. */
-    private long mappedAt;
+    private long firstMapAtNanos;
 
-    private Heard read = new Heard(Map.of(), Set.of());
+    private DecisionInput lastInput = new DecisionInput(Map.of(), Set.of());
     private SlotDecision decision = SlotDecision.NONE;
-    private ShardRoster roster = ShardRoster.NONE;
+    private ShardLayout layout = ShardLayout.NONE;
 
     /** The input of a decision: the maps by the address that answered, and the addresses that take no connection. */
-    private record Heard(Map<NodeAddress, ClusterNodes> maps, Set<NodeAddress> disconnected) {}
+    private record DecisionInput(Map<NodeAddress, ClusterNodes> maps, Set<NodeAddress> disconnected) {}
 
     ClusterShards(ProbeContext context) {
         this.context = context;
-        this.nodes = new DataNodes(context);
+        this.nodes = new NodeProbes(context);
     }
 
     @Override
-    public long duty(long now) {
-        boolean changed = read(now);
-        follow(now);
-        seat();
-        context.pace().wantMaps(nodes.all(), changed, now);
-        long due = observe(now);
-        boolean turned = false;
-        for (ShardRoster.Seat seat : roster.seats()) {
-            ShardWatch watch = watch(seat);
-            boolean settled = watch.waited(now) || watch.members().stream().allMatch(NodeProbe::tried);
-            turned |= watch.decide(namedPrimary(seat), 1, false, false, settled, now);
+    public long poll(long nowNanos) {
+        boolean changed = updateSlotDecision(nowNanos);
+        updateProbes(nowNanos);
+        assignProbesToShards();
+        context.schedule().requestSlotMaps(nodes.all(), changed, nowNanos);
+        long dueNanos = pollNodes(nowNanos);
+        boolean primaryChanged = false;
+        for (ShardLayout.ShardEntry entry : layout.shards()) {
+            ShardTracker tracker = trackerOf(entry);
+            boolean discoveryComplete = tracker.hasConnectTimeoutElapsed(nowNanos)
+                    || tracker.members().stream().allMatch(NodeProbe::wasAttempted);
+            // The merged map counts as one reporter of the primary. The two false flags apply only to sentinels.
+            primaryChanged |= tracker.decidePrimary(namedPrimary(entry), 1, false, false, discoveryComplete, nowNanos);
         }
-        due = Math.min(due, nodes.redial(probe -> ownsNothing() && isSeed(probe) && probe.reachable(), now));
-        return turned ? now : due;
+        dueNanos = Math.min(
+                dueNanos, nodes.redial(probe -> hasNoSlotOwners() && isSeed(probe) && probe.isReachable(), nowNanos));
+        return primaryChanged ? nowNanos : dueNanos;
     }
 
     /** Whether no slot has an owner. A seed may then have led to a node that has just been replaced, and knows no other yet. */
-    private boolean ownsNothing() {
+    private boolean hasNoSlotOwners() {
         return decision.slots().claims().isEmpty();
     }
 
@@ -94,19 +100,20 @@ final class ClusterShards implements Shards {
     }
 
     @Override
-    public void missed(NodeAddress address, @Nullable ReplicationInfo seen, boolean lasting, long now) {
-        nodes.missed(address, lasting, now);
+    public void onConnectionMismatch(
+            NodeAddress address, @Nullable ReplicationInfo info, boolean addressMoved, long nowNanos) {
+        nodes.onConnectionMismatch(address, addressMoved, nowNanos);
     }
 
     @Override
-    public Map<Promise, String> unkept() {
+    public Map<Promise, String> unkeptPromises() {
         Map<Promise, String> unkept = new EnumMap<>(Promise.class);
-        watches.values().forEach(watch -> watch.unkept().forEach(unkept::putIfAbsent));
+        trackersByShard.values().forEach(tracker -> tracker.unkeptPromises().forEach(unkept::putIfAbsent));
         return unkept;
     }
 
-    /** Decides the slots' owners again if a map has changed, or other nodes answer. Returns whether the decision has changed. */
-    private boolean read(long now) {
+    /** Recomputes the slot owners if a map or the set of reachable nodes has changed. Returns whether the result differs. */
+    private boolean updateSlotDecision(long nowNanos) {
         List<ClusterReply> replies = new ArrayList<>();
         Map<NodeAddress, ClusterNodes> maps = new HashMap<>();
         Set<NodeAddress> disconnected = new HashSet<>();
@@ -114,48 +121,48 @@ final class ClusterShards implements Shards {
             ClusterReply reply = probe.slotMapReply();
             if (reply != null) {
                 replies.add(reply);
-                maps.put(reply.asked(), reply.map());
+                maps.put(reply.polledAddress(), reply.slotMap());
             } else if (probe.isDisconnected()) {
                 disconnected.add(probe.address());
             }
         }
-        Heard heard = new Heard(maps, disconnected);
-        if (heard.equals(read)) {
+        DecisionInput input = new DecisionInput(maps, disconnected);
+        if (input.equals(lastInput)) {
             return false;
         }
-        mappedAt = read.maps().isEmpty() && roster.seats().isEmpty() ? now : mappedAt;
-        read = heard;
+        firstMapAtNanos = lastInput.maps().isEmpty() && layout.shards().isEmpty() ? nowNanos : firstMapAtNanos;
+        lastInput = input;
         SlotDecision before = decision;
         decision = SlotDecision.of(before, replies, disconnected);
         if (decision.equals(before)) {
             return false;
         }
-        context.names().are(aliases(replies));
-        moved(before);
-        roster = ShardRoster.of(roster, decision);
+        context.aliases().replaceAll(collectAliases(replies));
+        applyAddressChanges(before);
+        layout = ShardLayout.of(layout, decision);
         if (!decision.slots().equals(before.slots())) {
-            LOG.debug("{}", roster);
+            LOG.debug("{}", layout);
         }
         return true;
     }
 
-    /** The other addresses under which each node is known. A node's own report outranks those of others. */
-    private Map<NodeAddress, NodeAddress> aliases(List<ClusterReply> replies) {
+    /** Maps each alternative address of a node to its canonical one. A node's own report overrides those of others. */
+    private Map<NodeAddress, NodeAddress> collectAliases(List<ClusterReply> replies) {
         Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
         for (ClusterReply reply : replies) {
-            reply.map().nodes().stream().filter(node -> !node.own()).forEach(node -> alias(node, aliases));
+            reply.slotMap().nodes().stream().filter(node -> !node.myself()).forEach(node -> addAliases(node, aliases));
         }
-        decision.nodes().values().forEach(node -> alias(node, aliases));
+        decision.nodes().values().forEach(node -> addAliases(node, aliases));
         for (ClusterReply reply : replies) {
-            ClusterNode own = reply.map().myself();
-            alias(own.at(reply.asked(), null), aliases);
-            alias(own, aliases);
+            ClusterNode own = reply.slotMap().myself();
+            addAliases(own.withAddresses(reply.polledAddress(), null), aliases);
+            addAliases(own, aliases);
         }
         decision.nodes().values().forEach(node -> aliases.remove(node.address()));
         return aliases;
     }
 
-    private void alias(ClusterNode reported, Map<NodeAddress, NodeAddress> aliases) {
+    private void addAliases(ClusterNode reported, Map<NodeAddress, NodeAddress> aliases) {
         ClusterNode node = decision.nodes().get(reported.id());
         if (node != null && node.address() != null) {
             for (NodeAddress other : new NodeAddress[] {reported.address(), reported.alias()}) {
@@ -167,176 +174,180 @@ final class ClusterShards implements Shards {
     }
 
     /** A primary with a new address is the same node, so its shard does not wait for a failover. */
-    private void moved(SlotDecision before) {
-        Map<NodeAddress, NodeAddress> moved = new HashMap<>();
+    private void applyAddressChanges(SlotDecision before) {
+        Map<NodeAddress, NodeAddress> newAddressByOld = new HashMap<>();
         before.nodes().forEach((id, node) -> {
             ClusterNode after = decision.nodes().get(id);
             if (node.address() != null && after != null && after.address() != null) {
-                moved.put(node.address(), after.address());
+                newAddressByOld.put(node.address(), after.address());
             }
         });
-        watches.values().forEach(watch -> watch.moved(moved));
+        trackersByShard.values().forEach(tracker -> tracker.applyAddressChanges(newAddressByOld));
     }
 
-    private void follow(long now) {
+    private void updateProbes(long nowNanos) {
         Set<NodeAddress> listed = new HashSet<>();
         for (ClusterNode node : decision.nodes().values()) {
             if (node.address() != null) {
                 listed.add(node.address());
                 // The host name is unreachable, or leads to another node, so the IP address is probed too.
-                if (node.alias() != null && Hosts.isNumeric(node.alias().host()) && isMissed(node)) {
+                if (node.alias() != null && Hosts.isIpLiteral(node.alias().host()) && isAbsentFromItsAddress(node)) {
                     listed.add(node.alias());
                 }
             }
         }
-        boolean anyAnswers = listed.stream().anyMatch(address -> answers(nodes.get(address)));
-        if (!anyAnswers || ownsNothing()) {
+        boolean anyReachable = listed.stream().anyMatch(address -> isReachable(nodes.get(address)));
+        if (!anyReachable || hasNoSlotOwners()) {
             listed.addAll(context.deployment().seeds());
         }
-        for (ShardWatch watch : watches.values()) {
-            if (watch.believed() != null) {
-                listed.add(watch.believed());
+        for (ShardTracker tracker : trackersByShard.values()) {
+            if (tracker.acceptedAddress() != null) {
+                listed.add(tracker.acceptedAddress());
             }
         }
-        listed.addAll(candidates);
-        candidates.clear();
-        nodes.follow(listed, decision.informed(), now);
+        listed.addAll(addressesToDiscover);
+        addressesToDiscover.clear();
+        nodes.updateMembers(listed, decision.majorityReplied(), nowNanos);
     }
 
     /** Whether the node's address takes no connection, or another node answers there. */
-    private boolean isMissed(ClusterNode node) {
+    private boolean isAbsentFromItsAddress(ClusterNode node) {
         NodeProbe probe = nodes.get(node.address());
-        ClusterNodes map = probe == null ? null : probe.map();
+        ClusterNodes map = probe == null ? null : probe.slotMap();
         return probe != null
                 && (probe.isDisconnected() || (map != null && !map.myself().id().equals(node.id())));
     }
 
-    private static boolean answers(@Nullable NodeProbe probe) {
-        return probe != null && probe.reachable();
+    private static boolean isReachable(@Nullable NodeProbe probe) {
+        return probe != null && probe.isReachable();
     }
 
     /** Gives each shard the probes of its members. */
-    private void seat() {
+    private void assignProbesToShards() {
         Set<String> names = new HashSet<>();
-        for (ShardRoster.Seat seat : roster.seats()) {
-            names.add(seat.name());
-            watch(seat)
-                    .members(seat.members().stream()
-                            .map(this::probe)
+        for (ShardLayout.ShardEntry entry : layout.shards()) {
+            names.add(entry.name());
+            trackerOf(entry)
+                    .setMembers(entry.members().stream()
+                            .map(this::probeOf)
                             .filter(Objects::nonNull)
                             .sorted(Comparator.comparing(NodeProbe::address))
                             .toList());
         }
-        watches.keySet().retainAll(names);
+        trackersByShard.keySet().retainAll(names);
     }
 
-    private ShardWatch watch(ShardRoster.Seat seat) {
-        return watches.computeIfAbsent(seat.name(), name -> new ShardWatch(name, context, this::diagnosis));
+    private ShardTracker trackerOf(ShardLayout.ShardEntry entry) {
+        return trackersByShard.computeIfAbsent(entry.name(), name -> new ShardTracker(name, context, this::diagnosis));
     }
 
     /** The probe of a member; null if there is none, or another node answers at its address. */
-    private @Nullable NodeProbe probe(String id) {
+    private @Nullable NodeProbe probeOf(String id) {
         ClusterNode node = decision.nodes().get(id);
         NodeProbe probe = node == null ? null : nodes.get(node.address());
-        ClusterNodes map = probe == null ? null : probe.map();
+        ClusterNodes map = probe == null ? null : probe.slotMap();
         if (probe == null || node == null || (map != null && !map.myself().id().equals(id))) {
             return null;
         }
-        probe.promotable(!node.barred());
+        probe.setPromotable(!node.noFailover());
         return probe;
     }
 
-    private long observe(long now) {
-        long heartbeat = context.atRest();
-        long due = Long.MAX_VALUE;
-        Set<NodeProbe> asked = new HashSet<>();
-        ShardWatch failing =
-                watches.values().stream().filter(ShardWatch::urgent).findFirst().orElse(null);
+    private long pollNodes(long nowNanos) {
+        long heartbeatNanos = context.healthyIntervalNanos();
+        long dueNanos = Long.MAX_VALUE;
+        Set<NodeProbe> polled = new HashSet<>();
+        ShardTracker failing = trackersByShard.values().stream()
+                .filter(ShardTracker::isFailoverSuspected)
+                .findFirst()
+                .orElse(null);
         if (failing != null) {
-            for (NodeProbe probe : witnesses()) {
-                long interval = Math.max(Math.min(heartbeat, URGENT_MAP), failing.inOutage(probe, now));
-                due = Math.min(due, probe.duty(now, interval, true));
-                asked.add(probe);
+            for (NodeProbe probe : failoverObservers()) {
+                long intervalNanos = Math.max(
+                        Math.min(heartbeatNanos, FAILOVER_MAP_INTERVAL_NANOS),
+                        failing.outageIntervalNanos(probe, nowNanos));
+                dueNanos = Math.min(dueNanos, probe.poll(nowNanos, intervalNanos, true));
+                polled.add(probe);
             }
         }
-        for (ShardWatch watch : watches.values()) {
-            due = Math.min(due, watch.observe(now));
-            asked.addAll(watch.members());
+        for (ShardTracker tracker : trackersByShard.values()) {
+            dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
+            polled.addAll(tracker.members());
         }
         for (NodeProbe probe : nodes.all()) {
-            if (!asked.contains(probe)) {
-                due = Math.min(due, probe.duty(now, heartbeat, false));
+            if (!polled.contains(probe)) {
+                dueNanos = Math.min(dueNanos, probe.poll(nowNanos, heartbeatNanos, false));
             }
         }
-        return due;
+        return dueNanos;
     }
 
-    private List<NodeProbe> witnesses() {
-        List<NodeProbe> witnesses = new ArrayList<>();
-        for (ShardWatch watch : watches.values()) {
-            NodeProbe primary = watch.urgent() ? null : nodes.get(watch.believed());
-            if (primary != null && witnesses.size() < WITNESSES) {
-                witnesses.add(primary);
+    private List<NodeProbe> failoverObservers() {
+        List<NodeProbe> failoverObservers = new ArrayList<>();
+        for (ShardTracker tracker : trackersByShard.values()) {
+            NodeProbe primary = tracker.isFailoverSuspected() ? null : nodes.get(tracker.acceptedAddress());
+            if (primary != null && failoverObservers.size() < MAX_FAILOVER_OBSERVERS) {
+                failoverObservers.add(primary);
             }
         }
-        return witnesses;
+        return failoverObservers;
     }
 
     /** The node that claims the shard's slots in the map, if its address is known. */
-    private List<NamedPrimary> namedPrimary(ShardRoster.Seat seat) {
-        ClusterNode claimant = decision.nodes().get(seat.claimant());
-        NodeAddress address = claimant == null ? null : claimant.address();
-        return address == null ? List.of() : List.of(new NamedPrimary(address, seat.epoch()));
+    private List<NamedPrimary> namedPrimary(ShardLayout.ShardEntry entry) {
+        ClusterNode owner = decision.nodes().get(entry.ownerId());
+        NodeAddress address = owner == null ? null : owner.address();
+        return address == null ? List.of() : List.of(new NamedPrimary(address, entry.epoch()));
     }
 
     @Override
-    public void suspect(NodeAddress address, String why, long now) {
-        NodeAddress known = nodes.get(address) == null ? context.names().known(address) : address;
-        NodeProbe probe = nodes.get(known);
+    public void suspect(NodeAddress address, String reason, long nowNanos) {
+        NodeAddress canonical = nodes.get(address) == null ? context.aliases().canonical(address) : address;
+        NodeProbe probe = nodes.get(canonical);
         if (probe == null) {
-            LOG.debug("{} is not known yet and is asked: {}", address, why);
-            candidates.add(address);
+            LOG.debug("{} is not known yet and is asked: {}", address, reason);
+            addressesToDiscover.add(address);
             return;
         }
-        probe.suspect(now);
-        for (ShardWatch watch : watches.values()) {
-            if (watch.members().contains(probe)) {
-                watch.suspect(probe.address(), why, now);
+        probe.suspect(nowNanos);
+        for (ShardTracker tracker : trackersByShard.values()) {
+            if (tracker.members().contains(probe)) {
+                tracker.suspect(probe.address(), reason, nowNanos);
             }
         }
     }
 
     @Override
     public List<Shard> shards() {
-        record Placed(Shard shard, int first, String address) {}
-        return roster.seats().stream()
-                .map(seat -> {
-                    Shard shard = watch(seat).shard(seat.slots());
-                    if (watch(seat).believed() == null) { // only the maps know its epoch
-                        shard = new Shard(shard.name(), shard.slots(), seat.epoch(), null, shard.replicas());
+        record SortableShard(Shard shard, int firstSlot, String address) {}
+        return layout.shards().stream()
+                .map(entry -> {
+                    Shard shard = trackerOf(entry).toShard(entry.slots());
+                    if (trackerOf(entry).acceptedAddress() == null) { // only the maps know its epoch
+                        shard = new Shard(shard.name(), shard.slots(), entry.epoch(), null, shard.replicas());
                     }
-                    ClusterNode claimant = decision.nodes().get(seat.claimant());
-                    int first = seat.slots().isEmpty()
+                    ClusterNode owner = decision.nodes().get(entry.ownerId());
+                    int firstSlot = entry.slots().isEmpty()
                             ? KeySlot.COUNT
-                            : seat.slots().get(0).first();
-                    return new Placed(shard, first, claimant == null ? "" : String.valueOf(claimant.address()));
+                            : entry.slots().get(0).first();
+                    return new SortableShard(shard, firstSlot, owner == null ? "" : String.valueOf(owner.address()));
                 })
-                .sorted(Comparator.comparingInt(Placed::first).thenComparing(Placed::address))
-                .map(Placed::shard)
+                .sorted(Comparator.comparingInt(SortableShard::firstSlot).thenComparing(SortableShard::address))
+                .map(SortableShard::shard)
                 .toList();
     }
 
     @Override
-    public boolean verified(long now) {
-        boolean waited = now - mappedAt >= context.connectTimeout();
-        boolean some = false;
-        boolean all = !decision.slots().claims().isEmpty() && nodes.allTried();
-        for (ShardRoster.Seat seat : roster.seats()) {
-            boolean verified = watch(seat).verified();
-            some |= verified;
-            all &= verified || seat.slots().isEmpty();
+    public boolean isVerified(long nowNanos) {
+        boolean connectTimeoutElapsed = nowNanos - firstMapAtNanos >= context.connectTimeoutNanos();
+        boolean anyVerified = false;
+        boolean allVerified = !decision.slots().claims().isEmpty() && nodes.allAttempted();
+        for (ShardLayout.ShardEntry entry : layout.shards()) {
+            boolean verified = trackerOf(entry).isVerified();
+            anyVerified |= verified;
+            allVerified &= verified || entry.slots().isEmpty();
         }
-        return some && (all || waited);
+        return anyVerified && (allVerified || connectTimeoutElapsed);
     }
 
     @Override

@@ -11,8 +11,8 @@ import dev.lockstep.topology.internal.Hosts;
 import dev.lockstep.topology.internal.connect.ConnectionStyle;
 import dev.lockstep.topology.internal.connect.Problem;
 import dev.lockstep.topology.internal.probe.NodeProbe;
-import dev.lockstep.topology.internal.probe.SentinelAnswer;
 import dev.lockstep.topology.internal.probe.SentinelProbe;
+import dev.lockstep.topology.internal.probe.SentinelReport;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -20,10 +20,13 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Why no verified primary was found: what each server answered, and what to do next. */
+/**
+ * Explains why topology discovery has found no primary. It builds a {@link TopologyException} with advice from the latest state of the
+ * probes, each of which polls one sentinel or data node.
+ */
 public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<NodeProbe> nodes) {
 
-    private static final String LATER = ". If a failover is under way, try again in some seconds";
+    private static final String RETRY_HINT = ". If a failover is under way, try again in some seconds";
 
     /** One server that was asked, and what is wrong with it. */
     private record Finding(String server, Problem problem) {
@@ -33,86 +36,91 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         }
     }
 
-    /** Whether waiting any longer is no use. */
-    public boolean hopeless() {
+    /** Whether retrying cannot help, so that startup should fail at once. */
+    public boolean isPermanentFailure() {
         if (deployment.mode() == Deployment.Mode.CLUSTER) {
             // One node is enough to find the others
-            return !nodes.isEmpty() && nodes.stream().allMatch(node -> isLasting(node.problem()));
+            return !nodes.isEmpty() && nodes.stream().allMatch(node -> isPermanent(node.problem()));
         }
         if (deployment.mode() != Deployment.Mode.SENTINEL) {
             List<NodeProbe> seeds = nodes.stream().filter(this::isSeed).toList();
-            return !seeds.isEmpty() && seeds.stream().allMatch(node -> isLasting(node.problem()) || saysReplica(node));
+            return !seeds.isEmpty()
+                    && seeds.stream().allMatch(node -> isPermanent(node.problem()) || isDefinitelyReplica(node));
         }
-        if (sentinels.stream().allMatch(sentinel -> isLasting(sentinel.problem()))) {
+        if (sentinels.stream().allMatch(sentinel -> isPermanent(sentinel.problem()))) {
             return true;
         }
         // A primary that only does not answer may be replaced soon. One that refuses this process will go on refusing.
-        return named().stream().anyMatch(node -> {
+        return namedPrimaries().stream().anyMatch(node -> {
             Problem problem = node.problem();
-            return isLasting(problem) && problem != null && problem.kind() != Kind.UNREACHABLE;
+            return isPermanent(problem) && problem != null && problem.kind() != Kind.UNREACHABLE;
         });
     }
 
-    private static boolean isLasting(@Nullable Problem problem) {
-        return problem != null && problem.lasting();
+    private static boolean isPermanent(@Nullable Problem problem) {
+        return problem != null && problem.permanent();
     }
 
     private boolean isSeed(NodeProbe node) {
         return deployment.seeds().contains(node.address());
     }
 
-    private static boolean saysReplica(NodeProbe node) {
-        // A name may have several addresses, of which a look-up gives another one now and then.
-        boolean fixed = Hosts.isNumeric(node.address().host()) || node.address().isLoopback();
-        return node.state().answersAsReplica() && node.isOneServer() && fixed;
+    private static boolean isDefinitelyReplica(NodeProbe node) {
+        // A host name may resolve to several addresses, so a later connection may still reach the primary.
+        boolean fixedAddress =
+                Hosts.isIpLiteral(node.address().host()) || node.address().isLoopback();
+        return node.state().isReachableReplica() && node.isSingleServerAddress() && fixedAddress;
     }
 
     /** The data nodes that a sentinel names as the primary. */
-    private List<NodeProbe> named() {
+    private List<NodeProbe> namedPrimaries() {
         return nodes.stream()
-                .filter(node -> sentinels.stream().anyMatch(sentinel -> names(sentinel, node.address())))
+                .filter(node -> sentinels.stream().anyMatch(sentinel -> namesAsPrimary(sentinel, node.address())))
                 .toList();
     }
 
-    private static boolean names(SentinelProbe sentinel, NodeAddress primary) {
-        SentinelAnswer answer = sentinel.answer();
-        return sentinel.reachable()
+    private static boolean namesAsPrimary(SentinelProbe sentinel, NodeAddress primary) {
+        SentinelReport answer = sentinel.lastReport();
+        return sentinel.isReachable()
                 && answer != null
-                && answer.named().primary().equals(primary);
+                && answer.namedPrimary().primary().equals(primary);
     }
 
-    public TopologyException exception() {
+    public TopologyException toException() {
         List<Finding> findings = new ArrayList<>();
         for (SentinelProbe sentinel : sentinels) {
-            Problem problem =
-                    sentinel.tried() ? sentinel.problem() : Problem.silence(ConnectionStyle.toSentinel(deployment));
+            Problem problem = sentinel.wasAttempted()
+                    ? sentinel.problem()
+                    : Problem.timeout(ConnectionStyle.toSentinel(deployment));
             if (problem != null) {
                 findings.add(new Finding("sentinel " + sentinel.address(), problem));
             }
         }
-        long answering = sentinels.stream().filter(SentinelProbe::reachable).count();
-        boolean heard = answering > 0;
-        if (heard || sentinels.isEmpty()) {
+        long reachableSentinels =
+                sentinels.stream().filter(SentinelProbe::isReachable).count();
+        boolean anySentinelReachable = reachableSentinels > 0;
+        if (anySentinelReachable || sentinels.isEmpty()) {
             // The data nodes' problems matter more than the sentinels' now, so they come first.
-            List<Finding> ofSentinels = List.copyOf(findings);
+            List<Finding> sentinelFindings = List.copyOf(findings);
             findings.clear();
-            if (heard && answering < deployment.minimumSentinels()) {
-                String few = answering + " answered, but " + deployment.minimumSentinels() + " must (minimumSentinels)";
-                findings.add(new Finding("the sentinels", new Problem(Kind.NO_PRIMARY, few, false)));
+            if (anySentinelReachable && reachableSentinels < deployment.minimumSentinels()) {
+                String message = reachableSentinels + " answered, but " + deployment.minimumSentinels()
+                        + " must (minimumSentinels)";
+                findings.add(new Finding("the sentinels", new Problem(Kind.NO_PRIMARY, message, false)));
             }
-            for (NodeProbe node : sentinels.isEmpty() ? suspects() : named()) {
+            for (NodeProbe node : sentinels.isEmpty() ? nodesToReport() : namedPrimaries()) {
                 findings.add(finding(node));
             }
-            findings.addAll(ofSentinels);
+            findings.addAll(sentinelFindings);
         }
         if (findings.isEmpty()) {
-            findings.add(new Finding("its servers", Problem.late("none has answered yet")));
+            findings.add(new Finding("its servers", Problem.temporarilyUnreachable("none has answered yet")));
         }
-        Kind kind = heard && findings.get(0).problem().kind() == Kind.UNREACHABLE
+        Kind kind = anySentinelReachable && findings.get(0).problem().kind() == Kind.UNREACHABLE
                 ? Kind.NO_PRIMARY
                 : findings.stream()
                         .map(finding -> finding.problem().kind())
-                        .min(Comparator.comparing(Diagnosis::weight))
+                        .min(Comparator.comparing(Diagnosis::priority))
                         .orElse(Kind.UNREACHABLE);
         if (kind == Kind.UNREACHABLE && isClusterWithPrimary()) {
             kind = Kind.NO_PRIMARY;
@@ -121,54 +129,59 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         Set<ProblemCause> causes =
                 findings.stream().map(finding -> finding.problem().cause()).collect(Collectors.toSet());
         boolean timedOut = causes.contains(ProblemCause.TIMEOUT) || causes.contains(ProblemCause.SLOW_REPLY);
-        String far = kind == Kind.UNREACHABLE && timedOut
+        String timeoutHint = kind == Kind.UNREACHABLE && timedOut
                 ? ". If they are far away, raise connectTimeout and socketTimeout"
                 : "";
         return new TopologyException(
-                kind, "No verified primary for " + deployment + ". " + text + next(kind) + far, causes);
+                kind, "No verified primary for " + deployment + ". " + text + adviceFor(kind) + timeoutHint, causes);
     }
 
     /** In a cluster of which some primaries answer, the healthy nodes explain nothing. */
-    private List<NodeProbe> suspects() {
-        List<NodeProbe> failing = nodes.stream().filter(node -> !answers(node)).toList();
+    private List<NodeProbe> nodesToReport() {
+        List<NodeProbe> failing =
+                nodes.stream().filter(node -> !isHealthy(node)).toList();
         return isClusterWithPrimary() && !failing.isEmpty() ? failing : nodes;
     }
 
     private boolean isClusterWithPrimary() {
         return deployment.mode() == Deployment.Mode.CLUSTER
-                && nodes.stream().anyMatch(node -> answers(node) && node.state().role() == Role.PRIMARY);
+                && nodes.stream()
+                        .anyMatch(node -> isHealthy(node) && node.state().role() == Role.PRIMARY);
     }
 
-    private static boolean answers(NodeProbe node) {
-        return node.tried() && node.problem() == null;
+    private static boolean isHealthy(NodeProbe node) {
+        return node.wasAttempted() && node.problem() == null;
     }
 
     private Finding finding(NodeProbe node) {
         String server = sentinels.isEmpty() ? "server " + node.address() : "primary " + node.address();
-        Problem problem = node.tried() ? node.problem() : Problem.silence(ConnectionStyle.toDataNode(deployment));
+        Problem problem =
+                node.wasAttempted() ? node.problem() : Problem.timeout(ConnectionStyle.toDataNode(deployment));
         ReplicationInfo info = node.info();
         if (problem != null) {
             return new Finding(server, problem);
         }
         if (node.state().role() == Role.REPLICA) {
-            String follows = "it says that it is a replica" + (info == null ? "" : " and follows " + info.primary());
+            String description =
+                    "it says that it is a replica" + (info == null ? "" : " and follows " + info.primary());
             return new Finding(
                     server,
                     new Problem(
                             Kind.NO_PRIMARY,
                             deployment.mode() == Deployment.Mode.CLUSTER
-                                    ? follows + (isClusterWithPrimary() ? "" : "; no primary of the cluster answers")
+                                    ? description
+                                            + (isClusterWithPrimary() ? "" : "; no primary of the cluster answers")
                                     : sentinels.isEmpty()
-                                            ? follows
+                                            ? description
                                                     + "; give the address of the primary or of the primary endpoint, or with Sentinel redis-sentinel://"
-                                            : follows + " while a sentinel names it as the primary",
+                                            : description + " while a sentinel names it as the primary",
                             true));
         }
         return new Finding(server, new Problem(Kind.NO_PRIMARY, "it answers, but is not verified yet", false));
     }
 
-    /** The cause that is named first: a refusal explains more than a silence. */
-    private static int weight(Kind kind) {
+    /** The lowest value decides the exception's kind: a rejection is more informative than a timeout. */
+    private static int priority(Kind kind) {
         return switch (kind) {
             case SENTINEL_AUTHENTICATION -> 0;
             case AUTHENTICATION -> 1;
@@ -180,45 +193,47 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         };
     }
 
-    private String next(Kind kind) {
+    private String adviceFor(Kind kind) {
         return switch (kind) {
             case UNREACHABLE -> ". Check the addresses and that the servers run";
-            case NO_PRIMARY -> elsewhere();
+            case NO_PRIMARY -> unreachablePrimaryAdvice();
             default -> "";
         };
     }
 
     /** The user did not type the address that a sentinel names. If it is unreachable, that address may be the cause. */
-    private String elsewhere() {
-        for (NodeProbe primary : named()) {
+    private String unreachablePrimaryAdvice() {
+        for (NodeProbe primary : namedPrimaries()) {
             Problem problem = primary.problem();
             for (SentinelProbe sentinel : sentinels) {
-                if (problem != null && problem.kind() == Kind.UNREACHABLE && names(sentinel, primary.address())) {
-                    boolean well = "master".equals(sentinel.view().flags());
-                    return elsewhere(primary.address(), sentinel.address(), well);
+                if (problem != null
+                        && problem.kind() == Kind.UNREACHABLE
+                        && namesAsPrimary(sentinel, primary.address())) {
+                    boolean upForSentinel = "master".equals(sentinel.view().flags());
+                    return unreachablePrimaryAdvice(primary.address(), sentinel.address(), upForSentinel);
                 }
             }
         }
-        return LATER;
+        return RETRY_HINT;
     }
 
     /**
      * What to do about a primary that does not answer where a sentinel says that it is.
      *
-     * @param well whether that sentinel counts it as up
+     * @param upForSentinel whether that sentinel counts it as up
      */
-    static String elsewhere(NodeAddress primary, NodeAddress sentinel, boolean well) {
-        String cure =
+    static String unreachablePrimaryAdvice(NodeAddress primary, NodeAddress sentinel, boolean upForSentinel) {
+        String fix =
                 "let the sentinels monitor the primary by an address that clients reach, or add addressTranslation";
         if (primary.isLoopback() && !sentinel.isLoopback()) {
             return ". The sentinel " + sentinel + " names this address, and it cannot be reached from here, since "
-                    + Hosts.place(primary.host()) + " is always the machine itself: " + cure + "="
-                    + Hosts.place(primary.host()) + "="
-                    + Hosts.place(sentinel.host()) + " to the URI";
+                    + Hosts.uriHost(primary.host()) + " is always the machine itself: " + fix + "="
+                    + Hosts.uriHost(primary.host()) + "="
+                    + Hosts.uriHost(sentinel.host()) + " to the URI";
         }
-        return !well
-                ? LATER
-                : LATER + ". If not: the sentinel " + sentinel
-                        + " names this address and has not flagged the primary as down, so " + cure + " to the URI";
+        return !upForSentinel
+                ? RETRY_HINT
+                : RETRY_HINT + ". If not: the sentinel " + sentinel
+                        + " names this address and has not flagged the primary as down, so " + fix + " to the URI";
     }
 }

@@ -12,30 +12,30 @@ final class Membership {
     /* Lists have gaps: a sentinel that has just switched its primary, or a primary that has just been promoted, lists its replicas
      * again only as they report. */
 
-    static final long GRACE = Duration.ofSeconds(3).toNanos();
+    static final long GRACE_NANOS = Duration.ofSeconds(3).toNanos();
 
-    private final Map<NodeAddress, Long> listedAt = new HashMap<>();
+    private final Map<NodeAddress, Long> lastListedNanos = new HashMap<>();
 
     /**
-     * Takes the present lists.
+     * Updates the members from the servers' current lists.
      *
      * @param listed every server that is on some list now
-     * @param informed whether a reliable list was received; if not, no member is dropped
+     * @param authoritative whether a reliable list was received; if not, no member is dropped
      * @return the members, which include all that are listed
      */
-    Set<NodeAddress> update(Set<NodeAddress> listed, boolean informed, long now) {
-        if (!informed) {
-            listedAt.replaceAll((address, at) -> now);
+    Set<NodeAddress> update(Set<NodeAddress> listed, boolean authoritative, long nowNanos) {
+        if (!authoritative) {
+            lastListedNanos.replaceAll((address, listedNanos) -> nowNanos);
         }
         for (NodeAddress address : listed) {
-            listedAt.put(address, now);
+            lastListedNanos.put(address, nowNanos);
         }
-        listedAt.values().removeIf(at -> now - at > GRACE);
-        return new HashSet<>(listedAt.keySet());
+        lastListedNanos.values().removeIf(listedNanos -> nowNanos - listedNanos > GRACE_NANOS);
+        return new HashSet<>(lastListedNanos.keySet());
     }
 
     /** Drops a member without its grace period. It returns if it is listed again. */
     void forget(NodeAddress member) {
-        listedAt.remove(member);
+        lastListedNanos.remove(member);
     }
 }

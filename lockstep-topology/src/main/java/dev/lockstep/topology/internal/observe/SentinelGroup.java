@@ -6,8 +6,8 @@ import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
 import dev.lockstep.topology.internal.probe.ProbeContext;
-import dev.lockstep.topology.internal.probe.SentinelAnswer;
 import dev.lockstep.topology.internal.probe.SentinelProbe;
+import dev.lockstep.topology.internal.probe.SentinelReport;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -22,7 +22,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** All sentinels of one primary name: the seeds, and those that they list. Belongs to the watcher's thread. */
+/**
+ * Discovers and polls all sentinels of one master name, starting from the seeds (the configured addresses), and aggregates their reports.
+ * Confined to the topology watcher's thread.
+ */
 final class SentinelGroup {
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelGroup.class);
@@ -32,7 +35,7 @@ final class SentinelGroup {
     private final Map<NodeAddress, SentinelProbe> probes = new LinkedHashMap<>();
     private final Membership membership = new Membership();
     /** The ids of all sentinels that have named a verified primary, and of the sentinels that they listed. */
-    private final Set<String> met = new HashSet<>();
+    private final Set<String> trustedIds = new HashSet<>();
 
     SentinelGroup(ProbeContext context) {
         this.context = context;
@@ -44,30 +47,30 @@ final class SentinelGroup {
         probes.computeIfAbsent(address, a -> new SentinelProbe(a, context, this::pollNow));
     }
 
-    /** Polls what is due and follows the lists. Returns when to call again. */
-    long duty(long now, long interval) {
-        discover(now);
-        long due = Long.MAX_VALUE;
+    /** Updates the set of sentinels, and sends the polls that are due. Returns when to call again. */
+    long poll(long nowNanos, long intervalNanos) {
+        discover(nowNanos);
+        long dueNanos = Long.MAX_VALUE;
         for (SentinelProbe probe : probes.values()) {
-            due = Math.min(due, probe.duty(now, interval, false));
+            dueNanos = Math.min(dueNanos, probe.poll(nowNanos, intervalNanos, false));
         }
-        return due;
+        return dueNanos;
     }
 
-    private void discover(long now) {
-        Map<String, NodeAddress> addressOf = new LinkedHashMap<>();
+    private void discover(long nowNanos) {
+        Map<String, NodeAddress> addressById = new LinkedHashMap<>();
         for (SentinelProbe probe : probes.values()) {
-            if (probe.id() != null && probe.reachable()) {
+            if (probe.id() != null && probe.isReachable()) {
                 // a sentinel that is probed under some address is not probed under another one too; seeds come first
-                addressOf.putIfAbsent(probe.id(), probe.address());
+                addressById.putIfAbsent(probe.id(), probe.address());
             }
         }
         Set<NodeAddress> listed = new HashSet<>(seeds);
-        listed.addAll(addressOf.values());
-        for (SentinelAnswer answer : answers()) {
-            answer.others().forEach((id, address) -> listed.add(addressOf.computeIfAbsent(id, i -> address)));
+        listed.addAll(addressById.values());
+        for (SentinelReport report : currentReports()) {
+            report.otherSentinels().forEach((id, address) -> listed.add(addressById.computeIfAbsent(id, i -> address)));
         }
-        Set<NodeAddress> members = membership.update(listed, !answering().isEmpty(), now);
+        Set<NodeAddress> members = membership.update(listed, !reachableProbes().isEmpty(), nowNanos);
         for (NodeAddress address : listed) {
             if (!probes.containsKey(address)) {
                 LOG.debug("Discovered sentinel {}", address);
@@ -75,34 +78,34 @@ final class SentinelGroup {
             }
         }
         probes.values().removeIf(probe -> {
-            boolean known = members.contains(probe.address()) && !isAlias(probe, addressOf);
-            if (!known) {
+            boolean keep = members.contains(probe.address()) && !isAlias(probe, addressById);
+            if (!keep) {
                 LOG.debug("Forgot sentinel {}", probe.address());
                 probe.close();
             }
-            return !known;
+            return !keep;
         });
     }
 
-    private boolean isAlias(SentinelProbe probe, Map<String, NodeAddress> addressOf) {
-        NodeAddress main = probe.id() == null ? null : addressOf.get(probe.id());
-        return main != null && !main.equals(probe.address()) && !seeds.contains(probe.address());
+    private boolean isAlias(SentinelProbe probe, Map<String, NodeAddress> addressById) {
+        NodeAddress canonical = probe.id() == null ? null : addressById.get(probe.id());
+        return canonical != null && !canonical.equals(probe.address()) && !seeds.contains(probe.address());
     }
 
-    private List<SentinelProbe> answering() {
-        return probes.values().stream().filter(SentinelProbe::reachable).toList();
+    private List<SentinelProbe> reachableProbes() {
+        return probes.values().stream().filter(SentinelProbe::isReachable).toList();
     }
 
-    private List<SentinelAnswer> answers() {
-        return answering().stream()
-                .map(SentinelProbe::answer)
+    private List<SentinelReport> currentReports() {
+        return reachableProbes().stream()
+                .map(SentinelProbe::lastReport)
                 .filter(Objects::nonNull)
                 .toList();
     }
 
-    /** Asks a sentinel that nobody has listed. It is dropped again if it stays silent while others answer. */
-    void introduce(NodeAddress sentinel, long now) {
-        membership.update(Set.of(sentinel), false, now);
+    /** Starts polling an unlisted sentinel. It is dropped again if it stays unreachable while others reply. */
+    void introduce(NodeAddress sentinel, long nowNanos) {
+        membership.update(Set.of(sentinel), false, nowNanos);
         add(sentinel);
     }
 
@@ -111,41 +114,42 @@ final class SentinelGroup {
     }
 
     /** The primary that each answering sentinel names. */
-    List<NamedPrimary> words() {
-        Map<String, NamedPrimary> words = new LinkedHashMap<>();
-        for (SentinelProbe probe : answering()) {
-            SentinelAnswer answer = probe.answer();
-            if (answer != null && probe.id() != null) {
-                NamedPrimary named = answer.named();
-                words.put(probe.id(), new NamedPrimary(context.names().known(named.primary()), named.epoch()));
+    List<NamedPrimary> namedPrimaries() {
+        Map<String, NamedPrimary> namedPrimaries = new LinkedHashMap<>();
+        for (SentinelProbe probe : reachableProbes()) {
+            SentinelReport report = probe.lastReport();
+            if (report != null && probe.id() != null) {
+                NamedPrimary named = report.namedPrimary();
+                namedPrimaries.put(
+                        probe.id(), new NamedPrimary(context.aliases().canonical(named.primary()), named.epoch()));
             }
         }
-        return new ArrayList<>(words.values());
+        return new ArrayList<>(namedPrimaries.values());
     }
 
     /** Whether none that answers flags its primary, as with {@code disconnected}, {@code s_down} or {@code failover_in_progress}. */
-    boolean areCalm() {
-        return answers().stream().allMatch(answer -> answer.flags().equals("master"));
+    boolean isPrimaryUnflagged() {
+        return currentReports().stream().allMatch(report -> report.flags().equals("master"));
     }
 
     /** How many sentinels there are: those that answer and those that they list. */
-    int known() {
+    int sentinelCount() {
         Set<String> ids = new HashSet<>();
-        for (SentinelProbe probe : answering()) {
-            SentinelAnswer answer = probe.answer();
-            if (answer != null && probe.id() != null) {
+        for (SentinelProbe probe : reachableProbes()) {
+            SentinelReport report = probe.lastReport();
+            if (report != null && probe.id() != null) {
                 ids.add(probe.id());
-                ids.addAll(answer.others().keySet());
+                ids.addAll(report.otherSentinels().keySet());
             }
         }
         return ids.size();
     }
 
     /** Remembers the sentinels that name this verified primary, and the sentinels that they list. */
-    void meet(NodeAddress primary) {
-        for (SentinelAnswer answer : answers()) {
-            if (context.names().known(answer.named().primary()).equals(primary)) {
-                met.addAll(answer.ids());
+    void trustSentinelsNaming(NodeAddress primary) {
+        for (SentinelReport report : currentReports()) {
+            if (context.aliases().canonical(report.namedPrimary().primary()).equals(primary)) {
+                trustedIds.addAll(report.ids());
             }
         }
     }
@@ -154,51 +158,55 @@ final class SentinelGroup {
      * Whether the answering sentinels are a new group, which shares no sentinel with the group that named the primaries so far. A
      * sentinel that was cut off from its group is not new: it has kept its id, and lists the others.
      */
-    boolean areStrangers() {
+    boolean isNewGroup() {
         Set<String> ids = new HashSet<>();
-        answers().forEach(answer -> ids.addAll(answer.ids()));
-        return !ids.isEmpty() && ids.stream().noneMatch(met::contains);
+        currentReports().forEach(report -> ids.addAll(report.ids()));
+        return !ids.isEmpty() && ids.stream().noneMatch(trustedIds::contains);
     }
 
     /** Whether no sentinel would promote this replica: all that are known answer, and list it with priority 0. */
-    boolean bars(NodeAddress replica) {
-        List<SentinelProbe> heard = answering();
-        return !heard.isEmpty()
-                && heard.size() >= known()
-                && heard.stream().allMatch(probe -> {
-                    SentinelAnswer answer = probe.answer();
-                    return answer != null
-                            && answer.barred().stream()
-                                    .map(context.names()::known)
+    boolean wouldNeverPromote(NodeAddress replica) {
+        List<SentinelProbe> reachable = reachableProbes();
+        return !reachable.isEmpty()
+                && reachable.size() >= sentinelCount()
+                && reachable.stream().allMatch(probe -> {
+                    SentinelReport report = probe.lastReport();
+                    return report != null
+                            && report.priorityZeroReplicas().stream()
+                                    .map(context.aliases()::canonical)
                                     .anyMatch(replica::equals);
                 });
     }
 
-    /** When so many sentinels last named this primary that the others are no majority; null if too few answer so now. */
+    /** When at least half of the sentinels last named this primary, which rules out a failover by the rest; null if too few do now. */
     @Nullable
-    Long confirmedAt(NodeAddress primary) {
-        Map<String, Long> askedAt = new LinkedHashMap<>();
-        for (SentinelProbe probe : answering()) {
-            SentinelAnswer answer = probe.answer();
-            if (answer != null
+    Long confirmedAtNanos(NodeAddress primary) {
+        Map<String, Long> polledAtNanosById = new LinkedHashMap<>();
+        for (SentinelProbe probe : reachableProbes()) {
+            SentinelReport report = probe.lastReport();
+            if (report != null
                     && probe.id() != null
-                    && context.names().known(answer.named().primary()).equals(primary)) {
-                askedAt.put(probe.id(), probe.answerAskedAt());
+                    && context.aliases()
+                            .canonical(report.namedPrimary().primary())
+                            .equals(primary)) {
+                polledAtNanosById.put(probe.id(), probe.reportPolledAtNanos());
             }
         }
-        return askedAt.isEmpty() || 2 * askedAt.size() < known() ? null : Collections.min(askedAt.values());
+        return polledAtNanosById.isEmpty() || 2 * polledAtNanosById.size() < sentinelCount()
+                ? null
+                : Collections.min(polledAtNanosById.values());
     }
 
     /** The nodes that are or may become the primary, by the last answer of each sentinel, reachable or not. */
     Set<NodeAddress> candidates() {
         Set<NodeAddress> nodes = new HashSet<>();
         for (SentinelProbe probe : probes.values()) {
-            SentinelAnswer answer = probe.answer();
-            if (answer != null) {
-                nodes.add(context.names().known(answer.named().primary()));
-                answer.replicas().stream()
-                        .filter(replica -> !answer.barred().contains(replica))
-                        .forEach(replica -> nodes.add(context.names().known(replica)));
+            SentinelReport report = probe.lastReport();
+            if (report != null) {
+                nodes.add(context.aliases().canonical(report.namedPrimary().primary()));
+                report.replicas().stream()
+                        .filter(replica -> !report.priorityZeroReplicas().contains(replica))
+                        .forEach(replica -> nodes.add(context.aliases().canonical(replica)));
             }
         }
         return nodes;
@@ -207,9 +215,9 @@ final class SentinelGroup {
     /** Every data node that a sentinel that answers lists or names. */
     Set<NodeAddress> dataNodes() {
         Set<NodeAddress> nodes = new HashSet<>();
-        for (SentinelAnswer answer : answers()) {
-            nodes.add(context.names().known(answer.named().primary()));
-            answer.replicas().forEach(replica -> nodes.add(context.names().known(replica)));
+        for (SentinelReport report : currentReports()) {
+            nodes.add(context.aliases().canonical(report.namedPrimary().primary()));
+            report.replicas().forEach(replica -> nodes.add(context.aliases().canonical(replica)));
         }
         return nodes;
     }
@@ -218,9 +226,9 @@ final class SentinelGroup {
     @Nullable
     FailoverTiming failoverTiming() {
         return probes.values().stream()
-                .map(SentinelProbe::answer)
+                .map(SentinelProbe::lastReport)
                 .filter(Objects::nonNull)
-                .map(SentinelAnswer::downAfter)
+                .map(SentinelReport::downAfter)
                 .filter(Objects::nonNull)
                 .max(Comparator.naturalOrder())
                 .map(FailoverEstimates::ofSentinel)
@@ -228,8 +236,8 @@ final class SentinelGroup {
     }
 
     /** Whether every sentinel has answered or failed. */
-    boolean allTried() {
-        return probes.values().stream().allMatch(SentinelProbe::tried);
+    boolean allAttempted() {
+        return probes.values().stream().allMatch(SentinelProbe::wasAttempted);
     }
 
     Collection<SentinelProbe> probes() {

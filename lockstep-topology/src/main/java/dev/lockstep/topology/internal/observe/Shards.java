@@ -6,55 +6,54 @@ import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All shards of a deployment under observation. {@link OneShard} finds its shard by sentinels or seeds, {@link ClusterShards} by the maps
- * of a Redis Cluster. Belongs to the watcher's thread and never waits.
+ * Tracks all shards of a deployment for the {@link TopologyWatcher}: {@link SingleShard} for Sentinel and standalone, {@link ClusterShards}
+ * for Redis Cluster. Confined to the watcher's thread; never blocks.
  */
-sealed interface Shards permits OneShard, ClusterShards {
+sealed interface Shards permits SingleShard, ClusterShards {
 
     static Shards of(ProbeContext context) {
-        return context.cluster() ? new ClusterShards(context) : new OneShard(context);
+        return context.isCluster() ? new ClusterShards(context) : new SingleShard(context);
     }
 
-    /** Observes, then decides. Returns when to call again, in nanoseconds of the clock. */
-    long duty(long now);
+    /** Sends the polls that are due, and decides on the primaries. Returns when to call again, in nanoseconds of the same clock. */
+    long poll(long nowNanos);
 
     /** Polls a node at once, and all nodes of its shard if it is the primary. */
-    void suspect(NodeAddress address, String why, long now);
+    void suspect(NodeAddress address, String reason, long nowNanos);
 
     /**
-     * Somebody's new connection to the address has not found the server that the probe talks to.
+     * Called when a caller's new connection to the address has reached another server than the one that the watcher polls there.
      *
-     * @param seen what it has found; null if that shows no history
-     * @param lasting whether such connections have missed for so long that the address must have moved
+     * @param info that server's state; null if it reports no replication ID
+     * @param addressMoved whether this has happened for so long that the address must have moved
      */
-    void missed(NodeAddress address, @Nullable ReplicationInfo seen, boolean lasting, long now);
+    void onConnectionMismatch(NodeAddress address, @Nullable ReplicationInfo info, boolean addressMoved, long nowNanos);
 
-    /** See {@link Topology#unkeptPromises()}. */
-    Map<Promise, String> unkept();
+    /** The client guarantees that do not hold on this deployment, each with its reason. */
+    Map<Promise, String> unkeptPromises();
 
     /** What is known now, in the order in which it is published. */
     List<Shard> shards();
 
     /** Whether enough is verified for a first topology. */
-    boolean verified(long now);
+    boolean isVerified(long nowNanos);
 
     /** Why no primary is verified. */
     Diagnosis diagnosis();
 
     List<SentinelView> sentinels();
 
-    /** See {@code TopologyWatcher.failoverTiming()}. */
+    /** How long a failover is expected to take; null if unknown. */
     @Nullable
     FailoverTiming failoverTiming();
 
-    /** See {@code TopologyWatcher.isolatedPrimary()}. */
+    /** The primary, if sentinels behind a network partition may have replaced it; else null. */
     default @Nullable NodeAddress isolatedPrimary() {
         return null;
     }

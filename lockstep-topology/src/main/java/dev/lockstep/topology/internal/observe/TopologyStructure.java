@@ -10,18 +10,18 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A topology without its offsets. Compares by value. */
-public record TopologyStructure(List<Ownership> shards, List<Part> parts) {
+/** A {@link Topology} without its offsets. Two of these are compared to detect a change that needs a new topology version. */
+public record TopologyStructure(List<Ownership> shards, List<NodeEntry> nodes) {
 
     /** What one shard owns. */
     private record Ownership(String shard, List<SlotRange> slots, long epoch) {}
 
     /** One node of one shard. */
-    private record Part(
+    private record NodeEntry(
             String shard,
             boolean primary,
             NodeAddress address,
-            boolean asked,
+            boolean polled,
             boolean reachable,
             @Nullable String runId,
             boolean promotable,
@@ -30,8 +30,8 @@ public record TopologyStructure(List<Ownership> shards, List<Part> parts) {
     /** The fields of a node's INFO replication that do not change with every write. */
     private record Replication(
             Role role,
-            String history,
-            @Nullable String parent,
+            String replicationId,
+            @Nullable String parentReplicationId,
             boolean backlog,
             boolean linkUp,
             boolean syncing,
@@ -39,22 +39,22 @@ public record TopologyStructure(List<Ownership> shards, List<Part> parts) {
 
     public static TopologyStructure of(List<Shard> shards) {
         List<Ownership> owners = new ArrayList<>();
-        List<Part> parts = new ArrayList<>();
+        List<NodeEntry> nodes = new ArrayList<>();
         for (Shard shard : shards) {
             owners.add(new Ownership(shard.name(), shard.slots(), shard.epoch()));
             if (shard.primary() != null) {
-                parts.add(part(shard.name(), true, shard.primary()));
+                nodes.add(nodeEntry(shard.name(), true, shard.primary()));
             }
             for (Node replica : shard.replicas()) {
-                parts.add(part(shard.name(), false, replica));
+                nodes.add(nodeEntry(shard.name(), false, replica));
             }
         }
-        return new TopologyStructure(List.copyOf(owners), List.copyOf(parts));
+        return new TopologyStructure(List.copyOf(owners), List.copyOf(nodes));
     }
 
-    private static Part part(String shard, boolean primary, Node node) {
+    private static NodeEntry nodeEntry(String shard, boolean primary, Node node) {
         ReplicationInfo info = node.info();
-        return new Part(
+        return new NodeEntry(
                 shard,
                 primary,
                 node.address(),

@@ -14,37 +14,40 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The daemon thread of one or many watchers. A watcher gets a turn when it has tasks, or when the time that it asked for has come. */
+/**
+ * An event loop on one daemon thread, for one or many topology watchers. It runs a watcher's cycle when the watcher has queued tasks, or
+ * when its requested delay has passed.
+ */
 public final class WatcherLoop implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(TopologyWatcher.class);
-    private static final AtomicInteger NUMBER = new AtomicInteger();
-    private static final long IDLE = Duration.ofMinutes(1).toNanos();
-    private static final long AFTER_A_FAILURE = Duration.ofMillis(10).toNanos();
-    private static final long MILLIS_TO_END = 2_000;
+    private static final AtomicInteger THREAD_COUNTER = new AtomicInteger();
+    private static final long IDLE_WAIT_NANOS = Duration.ofMinutes(1).toNanos();
+    private static final long RETRY_DELAY_NANOS = Duration.ofMillis(10).toNanos();
+    private static final long JOIN_TIMEOUT_MILLIS = 2_000;
 
     /** The work of one watcher. */
     @FunctionalInterface
-    public interface Turn {
+    public interface Cycle {
         /**
-         * Does what is due, and returns the nanoseconds until the next turn.
+         * Does what is due, and returns the nanoseconds until the next cycle.
          *
-         * @param news whether tasks have run since the last turn that succeeded
+         * @param hasEvents whether tasks have run since the last successful cycle
          */
-        long take(boolean news);
+        long run(boolean hasEvents);
     }
 
-    /** One watcher's place in the loop. Its tasks run on the loop's thread, before its next turn. */
-    public final class Seat implements Executor {
+    /** One watcher's registration. Its tasks run on the loop's thread, before its next cycle. */
+    public final class Registration implements Executor {
         private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
-        private final Turn turn;
-        private final Consumer<Error> stopped;
-        private long due = System.nanoTime();
-        private boolean news;
+        private final Cycle cycle;
+        private final Consumer<Error> onFatalError;
+        private long dueNanos = System.nanoTime();
+        private boolean hasEvents;
 
-        private Seat(Turn turn, Consumer<Error> stopped) {
-            this.turn = turn;
-            this.stopped = stopped;
+        private Registration(Cycle cycle, Consumer<Error> onFatalError) {
+            this.cycle = cycle;
+            this.onFatalError = onFatalError;
         }
 
         @Override
@@ -53,42 +56,42 @@ public final class WatcherLoop implements AutoCloseable {
             wake();
         }
 
-        public void begin() {
-            seats.add(this);
+        public void activate() {
+            registrations.add(this);
             wake();
         }
 
-        public void leave() {
-            seats.remove(this);
+        public void cancel() {
+            registrations.remove(this);
         }
 
-        private void serve() {
-            long wait = AFTER_A_FAILURE;
+        private void runTasksAndCycle() {
+            long delayNanos = RETRY_DELAY_NANOS;
             try {
                 for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
-                    news = true;
+                    hasEvents = true;
                     task.run();
                 }
                 if (!closed) {
-                    wait = turn.take(news);
-                    news = false;
+                    delayNanos = cycle.run(hasEvents);
+                    hasEvents = false;
                 }
             } catch (RuntimeException e) {
                 LOG.warn("A turn of the topology loop failed; the loop continues", e);
             }
-            due = System.nanoTime() + wait;
+            dueNanos = System.nanoTime() + delayNanos;
         }
     }
 
-    private final List<Seat> seats = new CopyOnWriteArrayList<>();
+    private final List<Registration> registrations = new CopyOnWriteArrayList<>();
     private final AtomicBoolean woken = new AtomicBoolean();
-    private final Thread thread = new Thread(this::run, "lockstep-topology-" + NUMBER.incrementAndGet());
-    private final long linger;
+    private final Thread thread = new Thread(this::run, "lockstep-topology-" + THREAD_COUNTER.incrementAndGet());
+    private final long lingerNanos;
     private volatile boolean closed;
 
-    /** @param linger for how long tasks are collected after the first one, so that one turn serves them all */
+    /** @param linger for how long tasks are collected after the first one, so that one cycle handles them all */
     public WatcherLoop(Duration linger) {
-        this.linger = linger.toNanos();
+        this.lingerNanos = linger.toNanos();
         thread.setDaemon(true);
     }
 
@@ -97,12 +100,12 @@ public final class WatcherLoop implements AutoCloseable {
     }
 
     /**
-     * A place for a watcher, whose turns follow after {@link Seat#begin}.
+     * Creates a registration, whose cycles start once it is activated.
      *
-     * @param stopped takes the error that has ended the thread
+     * @param onFatalError receives the error that has terminated the thread
      */
-    public Seat seat(Turn turn, Consumer<Error> stopped) {
-        return new Seat(turn, stopped);
+    public Registration register(Cycle cycle, Consumer<Error> onFatalError) {
+        return new Registration(cycle, onFatalError);
     }
 
     private void wake() {
@@ -115,43 +118,43 @@ public final class WatcherLoop implements AutoCloseable {
         try {
             while (!closed) {
                 woken.set(false);
-                await(serveAll());
+                await(runDueCycles());
             }
         } catch (Error e) {
             LOG.error("Lockstep has stopped watching the topology", e);
-            seats.forEach(seat -> seat.stopped.accept(e));
+            registrations.forEach(registration -> registration.onFatalError.accept(e));
             throw e;
         }
     }
 
-    /** Returns when the next turn is due. */
-    private long serveAll() {
-        long next = System.nanoTime() + IDLE;
-        for (Seat seat : seats) {
-            if (!seat.tasks.isEmpty() || System.nanoTime() - seat.due >= 0) {
-                seat.serve();
+    /** Returns when the next cycle is due. */
+    private long runDueCycles() {
+        long nextDueNanos = System.nanoTime() + IDLE_WAIT_NANOS;
+        for (Registration registration : registrations) {
+            if (!registration.tasks.isEmpty() || System.nanoTime() - registration.dueNanos >= 0) {
+                registration.runTasksAndCycle();
             }
-            next = seat.due - next < 0 ? seat.due : next;
+            nextDueNanos = registration.dueNanos - nextDueNanos < 0 ? registration.dueNanos : nextDueNanos;
         }
-        return next;
+        return nextDueNanos;
     }
 
-    private void await(long due) {
-        while (!woken.get() && System.nanoTime() - due < 0) {
-            parkUntil(due);
+    private void await(long dueNanos) {
+        while (!woken.get() && System.nanoTime() - dueNanos < 0) {
+            parkUntil(dueNanos);
         }
-        long collected = System.nanoTime() + linger;
-        while (woken.get() && System.nanoTime() - collected < 0) {
-            parkUntil(collected);
+        long lingerEndNanos = System.nanoTime() + lingerNanos;
+        while (woken.get() && System.nanoTime() - lingerEndNanos < 0) {
+            parkUntil(lingerEndNanos);
         }
     }
 
-    private static void parkUntil(long moment) {
+    private static void parkUntil(long deadlineNanos) {
         boolean unused = Thread.interrupted(); // a listener may have left the flag set, and no park would wait then
-        LockSupport.parkNanos(moment - System.nanoTime());
+        LockSupport.parkNanos(deadlineNanos - System.nanoTime());
     }
 
-    /** Ends the thread, and waits briefly for a turn that is under way. */
+    /** Stops the thread, and waits briefly for a running cycle. */
     @Override
     public void close() {
         closed = true;
@@ -161,7 +164,7 @@ public final class WatcherLoop implements AutoCloseable {
         }
         boolean interrupted = Thread.interrupted(); // a caller that closes because of an interrupt waits too
         try {
-            thread.join(MILLIS_TO_END);
+            thread.join(JOIN_TIMEOUT_MILLIS);
         } catch (InterruptedException e) {
             interrupted = true;
         }

@@ -12,13 +12,13 @@ public final class NodeAliases {
 
     private volatile Map<NodeAddress, NodeAddress> aliases = Map.of();
 
-    /** Replaces the table from aliases to main addresses. */
-    public void are(Map<NodeAddress, NodeAddress> seen) {
-        aliases = Map.copyOf(seen);
+    /** Replaces the table from aliases to canonical addresses. */
+    public void replaceAll(Map<NodeAddress, NodeAddress> canonicalByAlias) {
+        aliases = Map.copyOf(canonicalByAlias);
     }
 
-    /** The main address of a node; the argument itself if it is no alias. */
-    public NodeAddress known(NodeAddress named) {
-        return aliases.getOrDefault(named, named);
+    /** The canonical address of a node; the argument itself if it is not an alias. */
+    public NodeAddress canonical(NodeAddress address) {
+        return aliases.getOrDefault(address, address);
     }
 }

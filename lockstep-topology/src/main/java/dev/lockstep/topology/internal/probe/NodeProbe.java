@@ -38,50 +38,59 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls one data node with {@code INFO replication}, or with {@code PING} if it names no role. In a Redis Cluster it adds {@code CLUSTER
- * NODES} when the map may have changed.
+ * Polls one data node for the topology watcher, and holds its latest known state.
+ *
+ * <p>Each poll sends {@code INFO replication}, or {@code PING} to a proxy that reports no role. When due, the same pipeline adds
+ * {@code INFO server} to identify the process behind a new connection, {@code INFO clients} to scale the polling rate, and {@code CLUSTER
+ * NODES} for the slot map. A "history" is a replication ID. In strict mode the node must support INFO.
  */
-public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String>, NodeProbe.Answer> {
+public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String>, NodeProbe.PollResult> {
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeProbe.class);
 
-    public static final int LANDINGS_OF_ONE_SERVER = 7;
+    public static final int CONNECTIONS_TO_CONFIRM_SINGLE_SERVER = 7;
 
-    private static final long COUNT_EVERY = Duration.ofSeconds(10).toNanos();
-    /** A provider's inner address may belong to another server in the user's network, so it is tried seldom. */
-    private static final long LONGEST_PAUSE_IF_UNHEARD = Duration.ofSeconds(30).toNanos();
+    private static final long CLIENT_COUNT_INTERVAL_NANOS =
+            Duration.ofSeconds(10).toNanos();
+    /** A cloud provider's internal address may belong to another server in the user's network, so it is retried rarely. */
+    private static final long MAX_NEVER_REACHED_BACKOFF_NANOS =
+            Duration.ofSeconds(30).toNanos();
 
-    private final @Nullable DataQuestion data;
+    private final @Nullable KeyspacePoller keyspacePoller;
 
+    /** Whether a caller has reported that the node may have changed, and no later poll has been answered. */
     private boolean suspected;
-    private long suspectedAt;
+
+    private long suspectedAtNanos;
 
     private @Nullable String runId;
     private @Nullable String version;
+    /** Whether {@code INFO server} has been read on the current connection. */
     private boolean identified;
-    private @Nullable Problem problemOfMode;
-    private boolean ofCluster;
-    /** How many connections in a row have found the same process. */
-    private int sameLandings;
-    /** Null until the node has answered. */
-    private @Nullable Standing standing;
-    /** Null until this process has answered as a primary. */
-    private @Nullable Abilities abilities;
 
-    private int connections = PollBudget.UNKNOWN;
-    private @Nullable Long countedAt;
-    private boolean countedPrimary;
-    private long askedAt;
-    private long primarySince;
+    private @Nullable Problem modeMismatch;
+    private boolean clusterNode;
+    /** How many connections in a row have found the same process. */
+    private int sameProcessConnections;
+    /** The role and replication state from the last reply; null until the node has replied. */
+    private @Nullable Standing status;
+    /** Null until this process has answered as a primary. */
+    private @Nullable PrimaryCapabilities capabilities;
+
+    private int connectionCount = PollBudget.UNKNOWN_CONNECTION_COUNT;
+    private @Nullable Long clientsCountedAtNanos;
+    private boolean countedAsPrimary;
+    private long statusPolledAtNanos;
+    private long primarySinceNanos;
     private boolean promotable = true;
 
-    private @Nullable ClusterNodes map;
-    private long mapAskedAt;
-    private boolean mapNow = true;
+    private @Nullable ClusterNodes slotMap;
+    private long slotMapPolledAtNanos;
+    private boolean slotMapRequested = true;
     private PreferredHosts hosts = PreferredHosts.NONE;
 
     /** The nodes' addresses when {@link #hosts} was read; null if it must be read again. */
-    private @Nullable Set<ClusterNodes.Place> placesOfHosts;
+    private @Nullable Set<ClusterNodes.NodeLocation> locationsAtHostsRead;
 
     /** Written on the event loop. */
     private volatile @Nullable Duration nodeTimeout;
@@ -92,71 +101,75 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 context,
                 ConnectionStyle.toDataNode(context.deployment()),
                 () -> context.dialer().connect(address));
-        DataListener listener = context.pace().dataListener();
-        this.data = listener == null ? null : new DataQuestion(address, listener);
+        DataListener listener = context.schedule().dataListener();
+        this.keyspacePoller = listener == null ? null : new KeyspacePoller(address, listener);
     }
 
     @Override
-    CompletableFuture<Answer> ask(StatefulRedisConnection<String, String> connection, long now, boolean urgent) {
+    CompletableFuture<PollResult> sendPoll(
+            StatefulRedisConnection<String, String> connection, long nowNanos, boolean failoverSuspected) {
         RedisAsyncCommands<String, String> commands = connection.async();
         if (!context.dialer().deployment().isGreeted()) {
-            return AdminConnection.text(commands, "PING")
-                    .thenApply(pong ->
-                            new Answer(null, "", identified ? null : "", null, null, null, null, Abilities.NONE));
+            return AdminConnection.dispatchForText(commands, "PING")
+                    .thenApply(pong -> new PollResult(
+                            null, "", identified ? null : "", null, null, null, null, PrimaryCapabilities.NONE));
         }
-        if (!identified && context.cluster() && context.pace().readsNodeTimeout()) {
+        if (!identified && context.isCluster() && context.schedule().readsNodeTimeout()) {
             readNodeTimeout(commands);
         }
-        boolean pinged = identified && standing != null && standing.told() == null;
-        CompletableFuture<@Nullable String> replication =
-                pinged ? AdminConnection.text(commands, "PING").thenApply(pong -> null) : info(commands, "replication");
+        boolean pingOnly = identified && status != null && status.told() == null;
+        CompletableFuture<@Nullable String> replication = pingOnly
+                ? AdminConnection.dispatchForText(commands, "PING").thenApply(pong -> null)
+                : fetchInfoSection(commands, "replication");
         // Without a history, only the run ID shows a failover behind a proxy that keeps its connections.
         boolean sameProcess = identified && !(context.isStrict() && info() == null);
         CompletableFuture<@Nullable String> server = sameProcess
                 ? CompletableFuture.completedFuture(null)
-                : info(commands, "server").thenApply(text -> text == null ? "" : text);
+                : fetchInfoSection(commands, "server").thenApply(text -> text == null ? "" : text);
         CompletableFuture<@Nullable String> clients = CompletableFuture.completedFuture(null);
-        if (!pinged && isCountDue(now, urgent)) {
-            countedAt = now;
-            countedPrimary |= standing != null && standing.role() == Role.PRIMARY;
-            clients = info(commands, "clients");
+        if (!pingOnly && isClientCountDue(nowNanos, failoverSuspected)) {
+            clientsCountedAtNanos = nowNanos;
+            countedAsPrimary |= status != null && status.role() == Role.PRIMARY;
+            clients = fetchInfoSection(commands, "clients");
         }
         CompletableFuture<String> persistence =
-                context.pace().reports() != null && (urgent || suspected) && info() != null
-                        ? AdminConnection.text(commands, "INFO", "persistence")
+                context.schedule().reportListener() != null && (failoverSuspected || suspected) && info() != null
+                        ? AdminConnection.dispatchForText(commands, "INFO", "persistence")
                         : CompletableFuture.completedFuture("");
-        CompletableFuture<@Nullable String> aboutData = data != null && identified && saysPrimary()
-                ? data.ask(commands, version, now)
+        CompletableFuture<@Nullable String> keyspace = keyspacePoller != null && identified && reportsPrimaryRole()
+                ? keyspacePoller.pollIfDue(commands, version, nowNanos)
                 : CompletableFuture.completedFuture(null);
-        boolean wanted = context.cluster() && (urgent || suspected || mapNow);
-        CompletableFuture<@Nullable MapAnswer> nodes = wanted
-                ? AdminConnection.text(commands, "CLUSTER", "NODES").handle(MapAnswer::new)
+        boolean readSlotMap = context.isCluster() && (failoverSuspected || suspected || slotMapRequested);
+        CompletableFuture<@Nullable SlotMapResult> nodes = readSlotMap
+                ? AdminConnection.dispatchForText(commands, "CLUSTER", "NODES").handle(SlotMapResult::new)
                 : CompletableFuture.completedFuture(null);
-        CompletableFuture<@Nullable PreferredHosts> preferred = wanted && placesOfHosts == null
-                ? commands.clusterSlots().toCompletableFuture().handle(this::hosts)
+        CompletableFuture<@Nullable PreferredHosts> preferred = readSlotMap && locationsAtHostsRead == null
+                ? commands.clusterSlots().toCompletableFuture().handle(this::parsePreferredHosts)
                 : CompletableFuture.completedFuture(null);
-        CompletableFuture<@Nullable String> counted = clients;
-        String process = runId;
-        Abilities known = abilities;
+        CompletableFuture<@Nullable String> clientsReply = clients;
+        String currentRunId = runId;
+        PrimaryCapabilities knownCapabilities = capabilities;
         ReplicationInfo before = info();
-        // After a promotion calls wait for this answer, so the further round trip is left to the next poll.
-        boolean hurried = urgent
+        // After a promotion, calls are waiting for this reply, so the round trip for capabilities is left to the next
+        // poll.
+        boolean deferDetection = failoverSuspected
                 && before != null
                 && before.role() == Role.REPLICA
                 && context.deployment().mode() != Deployment.Mode.STANDALONE;
-        return CompletableFuture.allOf(replication, persistence, server, counted, aboutData, nodes, preferred)
-                .thenCompose(done -> hurried
-                        ? CompletableFuture.<@Nullable Abilities>completedFuture(null)
-                        : abilities(connection, replication.join(), server.join(), process, known))
-                .thenApply(offered -> new Answer(
+        return CompletableFuture.allOf(replication, persistence, server, clientsReply, keyspace, nodes, preferred)
+                .thenCompose(done -> deferDetection
+                        ? CompletableFuture.<@Nullable PrimaryCapabilities>completedFuture(null)
+                        : detectCapabilities(
+                                connection, replication.join(), server.join(), currentRunId, knownCapabilities))
+                .thenApply(detected -> new PollResult(
                         replication.join(),
                         persistence.join(),
                         server.join(),
-                        counted.join(),
-                        aboutData.join(),
+                        clientsReply.join(),
+                        keyspace.join(),
                         nodes.join(),
                         preferred.join(),
-                        offered));
+                        detected));
     }
 
     /** A refusal does not fail the poll: many users and managed services lack CONFIG. */
@@ -167,44 +180,48 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                         nodeTimeout = FailoverEstimates.parseMillis(settings.get(FailoverEstimates.NODE_TIMEOUT)));
     }
 
-    /** The node's {@code cluster-node-timeout}; null if it has not told. */
+    /** The node's {@code cluster-node-timeout}; null if unknown. */
     public @Nullable Duration nodeTimeout() {
         return nodeTimeout;
     }
 
-    /** A section of INFO; null if the endpoint does not offer it, and need not. */
-    private CompletableFuture<@Nullable String> info(RedisAsyncCommands<String, String> commands, String section) {
-        CompletableFuture<String> reply = AdminConnection.text(commands, "INFO", section);
-        return context.isStrict() ? reply.thenApply(text -> text) : ErrorReplies.ifOffered(reply);
+    /** Fetches a section of INFO. Yields null if the endpoint does not support it, except in strict mode, where that fails. */
+    private CompletableFuture<@Nullable String> fetchInfoSection(
+            RedisAsyncCommands<String, String> commands, String section) {
+        CompletableFuture<String> reply = AdminConnection.dispatchForText(commands, "INFO", section);
+        return context.isStrict() ? reply.thenApply(text -> text) : ErrorReplies.nullIfUnsupported(reply);
     }
 
     /** In an outage clients lose and open connections, so their number says little then. */
-    private boolean isCountDue(long now, boolean urgent) {
-        boolean firstAsPrimary = !countedPrimary && standing != null && standing.role() == Role.PRIMARY;
-        return context.pace().countsConnections()
-                && (countedAt == null || (!urgent && (firstAsPrimary || now - countedAt >= COUNT_EVERY)));
+    private boolean isClientCountDue(long nowNanos, boolean failoverSuspected) {
+        boolean firstAsPrimary = !countedAsPrimary && status != null && status.role() == Role.PRIMARY;
+        return context.schedule().countsConnections()
+                && (clientsCountedAtNanos == null
+                        || (!failoverSuspected
+                                && (firstAsPrimary
+                                        || nowNanos - clientsCountedAtNanos >= CLIENT_COUNT_INTERVAL_NANOS)));
     }
 
     /**
-     * Asks a primary what it offers, once for each process. Runs on the event loop.
+     * Detects a primary's capabilities, once per server process. Runs on the event loop.
      *
-     * @param server the section server of a new connection; else null
+     * @param server the {@code INFO server} reply on a new connection; else null
      */
-    private CompletableFuture<@Nullable Abilities> abilities(
+    private CompletableFuture<@Nullable PrimaryCapabilities> detectCapabilities(
             StatefulRedisConnection<String, String> connection,
             @Nullable String replication,
             @Nullable String server,
             @Nullable String formerRunId,
-            @Nullable Abilities former) {
-        String process = server == null ? formerRunId : runIdIn(new InfoText(server));
-        Abilities known = Objects.equals(process, formerRunId) ? former : null;
-        if (known != null || context.isStrict()) {
-            return CompletableFuture.completedFuture(known);
+            @Nullable PrimaryCapabilities formerCapabilities) {
+        String currentRunId = server == null ? formerRunId : runIdIn(new InfoText(server));
+        PrimaryCapabilities knownCapabilities = Objects.equals(currentRunId, formerRunId) ? formerCapabilities : null;
+        if (knownCapabilities != null || context.isStrict()) {
+            return CompletableFuture.completedFuture(knownCapabilities);
         }
-        Standing seen = Standing.of(replication);
-        return seen.role() == Role.PRIMARY
-                ? Abilities.ask(connection, process != null, seen.info() != null)
-                        .thenApply(offered -> offered)
+        Standing reported = Standing.of(replication);
+        return reported.role() == Role.PRIMARY
+                ? PrimaryCapabilities.detect(connection, currentRunId != null, reported.info() != null)
+                        .thenApply(detected -> detected)
                 : CompletableFuture.completedFuture(null);
     }
 
@@ -213,26 +230,27 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         return id == null || id.isEmpty() ? null : id;
     }
 
-    record Answer(
+    /** The replies of one poll. The strings are INFO sections; a part that was not fetched is null or empty. */
+    record PollResult(
             @Nullable String replication,
             String persistence,
             @Nullable String server,
             @Nullable String clients,
-            @Nullable String data,
-            @Nullable MapAnswer nodes,
+            @Nullable String keyspace,
+            @Nullable SlotMapResult nodes,
             @Nullable PreferredHosts hosts,
-            @Nullable Abilities abilities) {}
+            @Nullable PrimaryCapabilities capabilities) {}
 
     /** The text of CLUSTER NODES, or why there is none: a server that is no node of a cluster refuses it. */
-    record MapAnswer(@Nullable String text, @Nullable Throwable refusal) {}
+    record SlotMapResult(@Nullable String text, @Nullable Throwable error) {}
 
     /** Null for the answer of a cluster without slots, which names no hosts yet. */
-    private @Nullable PreferredHosts hosts(@Nullable List<Object> slots, @Nullable Throwable refusal) {
+    private @Nullable PreferredHosts parsePreferredHosts(@Nullable List<Object> slots, @Nullable Throwable error) {
         if (slots == null) {
             LOG.debug(
                     "{} does not answer CLUSTER SLOTS, so its cluster is reached by IP addresses: {}",
                     address,
-                    refusal == null ? "no reply" : refusal.getMessage());
+                    error == null ? "no reply" : error.getMessage());
             return PreferredHosts.NONE;
         }
         PreferredHosts parsed = PreferredHosts.parse(slots);
@@ -240,182 +258,187 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     }
 
     @Override
-    void answered(Answer answer) {
-        if (answer.server() != null) {
-            identify(new InfoText(answer.server()));
+    void onReply(PollResult result) {
+        if (result.server() != null) {
+            identify(new InfoText(result.server()));
         }
-        abilities = answer.abilities();
+        capabilities = result.capabilities();
         try {
-            if (problemOfMode != null) {
-                failed(problemOfMode);
-            } else if (answer.nodes() != null && answer.nodes().refusal() != null) {
-                failed(answer.nodes().refusal());
+            if (modeMismatch != null) {
+                markFailed(modeMismatch);
+            } else if (result.nodes() != null && result.nodes().error() != null) {
+                markFailed(result.nodes().error());
             } else {
-                if (answer.nodes() != null && answer.nodes().text() != null) {
-                    accept(ClusterNodes.parse(answer.nodes().text()), answer.hosts());
+                if (result.nodes() != null && result.nodes().text() != null) {
+                    updateSlotMap(ClusterNodes.parse(result.nodes().text()), result.hosts());
                 }
-                Standing seen = standing(answer.replication());
-                accept(seen);
-                count(answer.clients(), seen.role());
-                reportData(answer.data());
-                report(seen.info(), answer.persistence());
+                Standing reported = parseStatus(result.replication());
+                updateStatus(reported);
+                updateConnectionCount(result.clients(), reported.role());
+                publishKeyspace(result.keyspace());
+                publishReport(reported.info(), result.persistence());
             }
         } catch (IllegalArgumentException e) {
-            failed(new Problem(TopologyException.Kind.WRONG_SERVER, String.valueOf(e.getMessage()), true));
+            markFailed(new Problem(TopologyException.Kind.WRONG_SERVER, String.valueOf(e.getMessage()), true));
         }
     }
 
-    private Standing standing(@Nullable String replication) {
-        Standing seen = Standing.of(replication);
+    private Standing parseStatus(@Nullable String replication) {
+        Standing reported = Standing.of(replication);
         String role = new InfoText(String.valueOf(replication)).field("role");
-        boolean isKnownByProcess = runId != null && ("master".equals(role) || "slave".equals(role));
-        ReplicationInfo info = context.isStrict() && !isKnownByProcess
+        boolean hasRunIdAndRole = runId != null && ("master".equals(role) || "slave".equals(role));
+        ReplicationInfo info = context.isStrict() && !hasRunIdAndRole
                 ? ReplicationInfo.parse(String.valueOf(replication))
-                : seen.info();
-        return info == null ? seen : new Standing(info.role(), ReplicationAddresses.translated(info, context::reached));
+                : reported.info();
+        return info == null
+                ? reported
+                : new Standing(
+                        info.role(), ReplicationAddresses.withTranslatedAddresses(info, context::toReachableAddress));
     }
 
-    private void count(@Nullable String clients, Role role) {
+    private void updateConnectionCount(@Nullable String clients, Role role) {
         if (clients != null) {
-            connections = (int) new InfoText(clients).number("connected_clients", PollBudget.UNKNOWN);
+            connectionCount =
+                    (int) new InfoText(clients).number("connected_clients", PollBudget.UNKNOWN_CONNECTION_COUNT);
             if (role == Role.PRIMARY) {
-                countedPrimary = true;
-                context.pace().primaryHas(connections);
+                countedAsPrimary = true;
+                context.schedule().onPrimaryConnectionCount(connectionCount);
             }
         }
     }
 
-    /** A proxy that names no role may close the connection at a question that it does not know. */
-    private boolean saysPrimary() {
-        return standing != null && standing.told() == Role.PRIMARY;
+    /** False for a proxy that reports no role, which may close the connection on an unknown command. */
+    private boolean reportsPrimaryRole() {
+        return status != null && status.told() == Role.PRIMARY;
     }
 
-    private void reportData(@Nullable String info) {
-        if (data == null) {
+    private void publishKeyspace(@Nullable String info) {
+        if (keyspacePoller == null) {
             return;
         }
-        if (!saysPrimary()) {
-            data.beginAnew();
+        if (!reportsPrimaryRole()) {
+            keyspacePoller.reset();
             return;
         }
         if (info != null) {
-            data.answered(info);
+            keyspacePoller.onReply(info);
         }
-        if (data.isFirst()) {
+        if (keyspacePoller.needsFirstPoll()) {
             pollNow(); // before the applications have filled an empty primary again
         }
     }
 
-    private void report(@Nullable ReplicationInfo seen, String persistence) {
-        Consumer<NodeReport> reports = context.pace().reports();
-        if (reports == null || seen == null) {
+    private void publishReport(@Nullable ReplicationInfo reported, String persistence) {
+        Consumer<NodeReport> reports = context.schedule().reportListener();
+        if (reports == null || reported == null) {
             return;
         }
         long changes = new InfoText(persistence).number("rdb_changes_since_last_save", -1);
-        Duration took = Duration.ofNanos(context.clock().getAsLong() - polledAt());
-        reports.accept(new NodeReport(address, seen, changes, took));
+        Duration latency = Duration.ofNanos(context.nanoClock().getAsLong() - polledAtNanos());
+        reports.accept(new NodeReport(address, reported, changes, latency));
     }
 
     private void identify(InfoText text) {
         identified = true;
-        if (data != null) {
-            data.beginAnew();
+        if (keyspacePoller != null) {
+            keyspacePoller.reset();
         }
         String newRunId = runIdIn(text);
-        sameLandings = Objects.equals(newRunId, runId) ? sameLandings + 1 : 1;
+        sameProcessConnections = Objects.equals(newRunId, runId) ? sameProcessConnections + 1 : 1;
         if (newRunId == null || !newRunId.equals(runId)) {
             runId = newRunId;
-            standing = null;
+            status = null;
         }
         version = Objects.toString(ServerVersion.ofAnyProduct(text), null);
         // Valkey calls the field server_mode.
         String mode = text.field("redis_mode") != null ? text.field("redis_mode") : text.field("server_mode");
-        ofCluster = "cluster".equals(mode);
-        problemOfMode = Problem.ofMode(mode, context.cluster());
+        clusterNode = "cluster".equals(mode);
+        modeMismatch = Problem.ofModeMismatch(mode, context.isCluster());
     }
 
-    private void accept(ClusterNodes reply, @Nullable PreferredHosts preferred) {
-        mapAskedAt = polledAt();
-        mapNow = false;
-        Set<ClusterNodes.Place> places = reply.places();
+    private void updateSlotMap(ClusterNodes reply, @Nullable PreferredHosts preferred) {
+        slotMapPolledAtNanos = polledAtNanos();
+        slotMapRequested = false;
+        Set<ClusterNodes.NodeLocation> locations = reply.locations();
         if (preferred != null) {
-            hosts = context.shared().of(preferred);
-            placesOfHosts = context.shared().of(places);
-        } else if (!places.equals(placesOfHosts)) {
-            placesOfHosts = null;
-            mapNow = true;
+            hosts = context.interner().intern(preferred);
+            locationsAtHostsRead = context.interner().intern(locations);
+        } else if (!locations.equals(locationsAtHostsRead)) {
+            locationsAtHostsRead = null;
+            slotMapRequested = true;
         }
-        ClusterNodes seen = reply.reached(hosts, address, context.deployment().addressTranslation());
+        ClusterNodes reported = reply.withReachableAddresses(
+                hosts, address, context.deployment().addressTranslation());
         // Most replies equal the last one, and an equal map needs no new decision.
-        if (!seen.equals(map)) {
-            map = new ClusterNodes(
-                    seen.nodes().stream().map(context.shared()::of).toList());
+        if (!reported.equals(slotMap)) {
+            slotMap = new ClusterNodes(
+                    reported.nodes().stream().map(context.interner()::intern).toList());
         }
     }
 
-    private void accept(Standing seen) {
-        Standing before = standing;
-        boolean sameClaim =
-                before != null && before.role() == Role.PRIMARY && Objects.equals(before.history(), seen.history());
-        if (seen.role() == Role.PRIMARY && !sameClaim) {
-            primarySince = context.clock().getAsLong();
+    private void updateStatus(Standing reported) {
+        Standing before = status;
+        boolean wasSamePrimary =
+                before != null && before.role() == Role.PRIMARY && Objects.equals(before.history(), reported.history());
+        if (reported.role() == Role.PRIMARY && !wasSamePrimary) {
+            primarySinceNanos = context.nanoClock().getAsLong();
         }
-        ReplicationInfo info = seen.info();
+        ReplicationInfo info = reported.info();
         if (info != null) {
             context.histories().learn(info);
             context.histories().learnRenaming(info(), info);
         }
-        standing = seen;
-        askedAt = polledAt();
-        succeeded();
-        suspected = suspected && polledAt() - suspectedAt < 0;
-        pollNowOnlyIf(suspected);
-        if (before != null && !hasSamePlace(before, seen) && mapAskedAt != polledAt()) {
-            mapNow = true;
+        status = reported;
+        statusPolledAtNanos = polledAtNanos();
+        markReachable();
+        suspected = suspected && polledAtNanos() - suspectedAtNanos < 0;
+        setPollRequested(suspected);
+        if (before != null && !hasSameRoleAndPrimary(before, reported) && slotMapPolledAtNanos != polledAtNanos()) {
+            slotMapRequested = true;
             pollNow();
         }
     }
 
     /** Whether the node has the same role, and follows the same primary. */
-    private static boolean hasSamePlace(Standing before, Standing now) {
+    private static boolean hasSameRoleAndPrimary(Standing before, Standing after) {
         ReplicationInfo earlier = before.info();
-        ReplicationInfo later = now.info();
-        return before.role() == now.role()
+        ReplicationInfo later = after.info();
+        return before.role() == after.role()
                 && (earlier == null || later == null || Objects.equals(earlier.primary(), later.primary()));
     }
 
     /** Polls at once, and again until a poll that was sent after this moment is answered. */
-    public void suspect(long now) {
+    public void suspect(long nowNanos) {
         suspected = true;
-        suspectedAt = now;
+        suspectedAtNanos = nowNanos;
         pollNow();
     }
 
-    long mapAskedAt() {
-        return mapAskedAt;
+    long slotMapPolledAtNanos() {
+        return slotMapPolledAtNanos;
     }
 
     /** Has the next poll include the slot map. */
-    void wantMap() {
-        mapNow = true;
+    void requestSlotMap() {
+        slotMapRequested = true;
     }
 
     /** Whether the node takes no connection, or the last one was lost. That is worse than a late answer. */
     public boolean isDisconnected() {
-        return tried() && link.connection() == null;
+        return wasAttempted() && connector.connection() == null;
     }
 
     /** Whether its connection is new, and the first answer there is not overdue. */
-    public boolean isAboutToIdentify() {
-        return !identified && reachable();
+    public boolean isAwaitingFirstReply() {
+        return !identified && isReachable();
     }
 
-    /** Whether nothing has ever been heard from its address, not even a refusal. */
-    public boolean unheard() {
+    /** Whether no reply has ever come from its address, not even a rejected login. */
+    public boolean wasNeverReached() {
         Problem problem = problem();
         return runId == null
-                && !heard()
-                && tried()
+                && !hasEverReplied()
+                && wasAttempted()
                 && problem != null
                 && problem.kind() == TopologyException.Kind.UNREACHABLE;
     }
@@ -425,71 +448,76 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         return runId;
     }
 
-    public boolean suspected() {
+    public boolean isSuspected() {
         return suspected;
     }
 
     public @Nullable ReplicationInfo info() {
-        return standing == null ? null : standing.info();
+        return status == null ? null : status.info();
     }
 
-    /** The promises that do not hold with this node as the primary; null if it was not asked. */
-    public @Nullable Map<Promise, String> unkept() {
-        return abilities == null ? null : abilities.unkept(info() != null);
+    /** The client guarantees that do not hold with this node as the primary; null until its capabilities are known. */
+    public @Nullable Map<Promise, String> unkeptPromises() {
+        return capabilities == null ? null : capabilities.unkeptPromises(info() != null);
     }
 
-    /** How many connections the node had when its shard was last at rest. */
-    public int connections() {
-        return connections;
+    /** The node's {@code connected_clients} when its shard was last healthy. */
+    public int connectionCount() {
+        return connectionCount;
     }
 
     /** Whether it has said that it is a node of a Redis Cluster. */
-    public boolean isOfCluster() {
-        return ofCluster;
+    public boolean isClusterNode() {
+        return clusterNode;
     }
 
-    /** Whether so many connections in a row have found one process that the address hardly leads to others. */
-    public boolean isOneServer() {
-        return hasLanded(LANDINGS_OF_ONE_SERVER);
+    /** Whether so many consecutive connections have reached one process that the address is unlikely to be load-balanced. */
+    public boolean isSingleServerAddress() {
+        return hasReachedSameProcess(CONNECTIONS_TO_CONFIRM_SINGLE_SERVER);
     }
 
-    public void countLandingsAnew() {
-        sameLandings = 0;
+    public void resetSameProcessCount() {
+        sameProcessConnections = 0;
     }
 
     /** Whether this many connections in a row have found the same process. */
-    public boolean hasLanded(int times) {
-        return sameLandings >= times;
+    public boolean hasReachedSameProcess(int times) {
+        return sameProcessConnections >= times;
     }
 
     @Override
-    void failed(Throwable why) {
-        Deployment spoken = context.dialer().deployment();
-        if (!spoken.isGreeted() && spoken.database() != 0 && !heard() && Problem.isClosing(why)) {
+    void markFailed(Throwable cause) {
+        Deployment deployment = context.dialer().deployment();
+        if (!deployment.isGreeted()
+                && deployment.database() != 0
+                && !hasEverReplied()
+                && Problem.isClosedDuringHandshake(cause)) {
             String text = "it is a proxy that closes the connection at SELECT; use database 0";
-            failed(new Problem(TopologyException.Kind.WRONG_SERVER, text, true));
+            markFailed(new Problem(TopologyException.Kind.WRONG_SERVER, text, true));
         } else {
-            super.failed(why);
+            super.markFailed(cause);
         }
     }
 
     @Override
-    long dialPause(int attempts, boolean urgent) {
-        boolean inner = unheard()
+    long dialDelayNanos(int attempts, boolean failoverSuspected) {
+        boolean mayBeInternalAddress = wasNeverReached()
                 && context.deployment().mode() == Deployment.Mode.STANDALONE
                 && !context.deployment().seeds().contains(address);
-        long usual = super.dialPause(attempts, urgent);
-        return inner && !urgent ? Math.max(usual, PollBudget.growing(attempts, LONGEST_PAUSE_IF_UNHEARD)) : usual;
+        long defaultDelayNanos = super.dialDelayNanos(attempts, failoverSuspected);
+        return mayBeInternalAddress && !failoverSuspected
+                ? Math.max(defaultDelayNanos, PollBudget.backoffNanos(attempts, MAX_NEVER_REACHED_BACKOFF_NANOS))
+                : defaultDelayNanos;
     }
 
     /** The node's slot map; null until it has reported one. While the node is unreachable, this is its last answer. */
-    public @Nullable ClusterNodes map() {
-        return map;
+    public @Nullable ClusterNodes slotMap() {
+        return slotMap;
     }
 
     /** The node's present slot map; null if the node does not answer. */
     public @Nullable ClusterReply slotMapReply() {
-        return map == null || !reachable() ? null : new ClusterReply(address, map, mapAskedAt);
+        return slotMap == null || !isReachable() ? null : new ClusterReply(address, slotMap, slotMapPolledAtNanos);
     }
 
     /**
@@ -497,14 +525,15 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
      * the two replies may be a moment older than the other.
      */
     public NodeState state() {
-        Role role = standing == null ? null : standing.role();
-        if (standing != null && standing.told() == null && map != null) {
-            role = map.myself().primary() ? Role.PRIMARY : Role.REPLICA;
+        Role role = status == null ? null : status.role();
+        if (status != null && status.told() == null && slotMap != null) {
+            role = slotMap.myself().primary() ? Role.PRIMARY : Role.REPLICA;
         }
-        boolean mapDisagrees = context.cluster()
+        boolean mapDisagrees = context.isCluster()
                 && role == Role.PRIMARY
-                && (map == null || !map.myself().primary());
-        return new NodeState(address, role, info(), reachable() && !mapDisagrees, askedAt, primarySince);
+                && (slotMap == null || !slotMap.myself().primary());
+        return new NodeState(
+                address, role, info(), isReachable() && !mapDisagrees, statusPolledAtNanos, primarySinceNanos);
     }
 
     public Node node() {
@@ -513,7 +542,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 address,
                 runId,
                 info(),
-                reachable(),
+                isReachable(),
                 problem == null ? null : problem.text(),
                 version,
                 promotable,
@@ -521,15 +550,15 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     }
 
     /** See {@link Node#promotable}. */
-    public void promotable(boolean whether) {
-        promotable = whether;
+    public void setPromotable(boolean value) {
+        promotable = value;
     }
 
     @Override
-    public void up(StatefulRedisConnection<String, String> connection) {
-        super.up(connection);
+    public void onConnected(StatefulRedisConnection<String, String> connection) {
+        super.onConnected(connection);
         identified = false;
-        placesOfHosts = null;
-        mapNow = true;
+        locationsAtHostsRead = null;
+        slotMapRequested = true;
     }
 }

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param client connects to data nodes
  * @param sentinelClient connects to sentinels
- * @param owner runs tasks on the watcher's thread, which alone touches the probes
- * @param clock nanoseconds, monotonic
+ * @param executor runs tasks on the watcher's thread, which alone touches the probes
+ * @param nanoClock nanoseconds, monotonic
  * @param isStrict whether a node is unusable unless it shows its replication history, or else its role and its run ID
  * @param firstSeedWrites whether the first seed is the writer endpoint, and the others are reader endpoints
  */
@@ -24,53 +24,53 @@ public record ProbeContext(
         Dialer dialer,
         AsyncClient client,
         AsyncClient sentinelClient,
-        Executor owner,
-        LongSupplier clock,
+        Executor executor,
+        LongSupplier nanoClock,
         HistoryGraph histories,
-        NodeAliases names,
-        SharedValues shared,
-        Pace pace,
+        NodeAliases aliases,
+        WeakInterner interner,
+        PollSchedule schedule,
         boolean isStrict,
         boolean firstSeedWrites) {
 
-    /** The main address, after translation, of a node that servers announce as {@code announced}. */
-    NodeAddress reached(NodeAddress announced) {
-        return names.known(deployment.addressTranslation().apply(announced));
+    /** Translates an address that servers announce, and resolves it to the node's canonical address. */
+    NodeAddress toReachableAddress(NodeAddress announced) {
+        return aliases.canonical(deployment.addressTranslation().apply(announced));
     }
 
-    long socketTimeout() {
+    long socketTimeoutNanos() {
         return deployment.socketTimeout().toNanos();
     }
 
-    public long connectTimeout() {
+    public long connectTimeoutNanos() {
         return deployment.connectTimeout().toNanos();
     }
 
-    public boolean cluster() {
+    public boolean isCluster() {
         return deployment.mode() == Deployment.Mode.CLUSTER;
     }
 
-    /** The same for the Redis Cluster that the seeds have turned out to belong to. */
+    /** Switches the dialer to cluster mode and returns a matching context, after a standalone URI has led to a Redis Cluster. */
     public ProbeContext asCluster() {
-        dialer.becomeCluster();
+        dialer.switchToClusterMode();
         return new ProbeContext(
                 dialer.deployment(),
                 dialer,
                 client,
                 sentinelClient,
-                owner,
-                clock,
+                executor,
+                nanoClock,
                 histories,
-                names,
-                shared,
-                pace,
+                aliases,
+                interner,
+                schedule,
                 isStrict,
                 firstSeedWrites);
     }
 
     /** The nanoseconds between two polls of a healthy data node. */
-    public long atRest() {
-        return pace.atRest(deployment);
+    public long healthyIntervalNanos() {
+        return schedule.healthyIntervalNanos(deployment);
     }
 
     /** Whether the user has named this address in a single server's URI. */

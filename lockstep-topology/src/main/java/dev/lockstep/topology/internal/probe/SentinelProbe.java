@@ -29,17 +29,17 @@ import org.slf4j.LoggerFactory;
  *
  * <p>An event only makes the next poll due at once: a poll reports the epoch, and an event does not.
  */
-public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<String, String>, SentinelAnswer> {
+public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<String, String>, SentinelReport> {
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelProbe.class);
 
-    private final Runnable onNews;
+    private final Runnable onEvent;
     private @Nullable String id;
-    private @Nullable SentinelAnswer answer;
-    private long answerAskedAt;
+    private @Nullable SentinelReport lastReport;
+    private long reportPolledAtNanos;
 
-    /** {@code onNews} is run on the watcher's thread when the sentinel publishes anything. */
-    public SentinelProbe(NodeAddress address, ProbeContext context, Runnable onNews) {
+    /** @param onEvent runs on the topology watcher's thread when the sentinel publishes any event */
+    public SentinelProbe(NodeAddress address, ProbeContext context, Runnable onEvent) {
         super(
                 address,
                 context,
@@ -47,12 +47,12 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
                 () -> context.sentinelClient()
                         .connectPubSubAsync(
                                 StringCodec.UTF8, context.deployment().sentinelNode(address)));
-        this.onNews = onNews;
+        this.onEvent = onEvent;
     }
 
     @Override
-    CompletableFuture<SentinelAnswer> ask(
-            StatefulRedisPubSubConnection<String, String> connection, long now, boolean urgent) {
+    CompletableFuture<SentinelReport> sendPoll(
+            StatefulRedisPubSubConnection<String, String> connection, long nowNanos, boolean failoverSuspected) {
         String name = Objects.requireNonNull(context.deployment().primaryName());
         StringCodec utf8 = StringCodec.UTF8;
         // MASTER goes first. If a failover ends before GET-MASTER-ADDR-BY-NAME, a new address gets an old epoch, which
@@ -62,57 +62,58 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
                 .exceptionally(e -> "");
         CompletableFuture<Map<String, String>> master =
                 dispatch(connection.async(), new MapOutput<>(utf8), "SENTINEL", "MASTER", name);
-        CompletableFuture<List<String>> addressOf =
+        CompletableFuture<List<String>> primaryAddress =
                 dispatch(connection.async(), new ValueListOutput<>(utf8), "SENTINEL", "GET-MASTER-ADDR-BY-NAME", name);
         CompletableFuture<List<Map<String, String>>> replicas =
                 dispatch(connection.async(), new ListOfMapsOutput<>(utf8), "SENTINEL", "REPLICAS", name);
         CompletableFuture<List<Map<String, String>>> sentinels =
                 dispatch(connection.async(), new ListOfMapsOutput<>(utf8), "SENTINEL", "SENTINELS", name);
-        return CompletableFuture.allOf(myId, master, addressOf, replicas, sentinels)
-                .thenApply(done -> new SentinelAnswer.Replies(
-                                myId.join(), master.join(), addressOf.join(), replicas.join(), sentinels.join())
-                        .read(context.deployment().addressTranslation()));
+        return CompletableFuture.allOf(myId, master, primaryAddress, replicas, sentinels)
+                .thenApply(done -> new SentinelReport.Replies(
+                                myId.join(), master.join(), primaryAddress.join(), replicas.join(), sentinels.join())
+                        .parse(context.deployment().addressTranslation()));
     }
 
     @Override
-    void answered(SentinelAnswer read) {
-        if (answer == null || !answer.named().equals(read.named())) {
-            LOG.debug("Sentinel {} reports {}", address, read.named());
+    void onReply(SentinelReport report) {
+        if (lastReport == null || !lastReport.namedPrimary().equals(report.namedPrimary())) {
+            LOG.debug("Sentinel {} reports {}", address, report.namedPrimary());
         }
-        id = read.id() == null ? address.toString() : read.id();
-        answer = read;
-        answerAskedAt = polledAt();
-        succeeded();
+        id = report.id() == null ? address.toString() : report.id();
+        lastReport = report;
+        reportPolledAtNanos = polledAtNanos();
+        markReachable();
     }
 
     @Override
-    void unanswered(Throwable why) {
-        if (String.valueOf(why.getMessage()).contains("No such master")) {
-            unknownName();
+    void onPollFailure(Throwable cause) {
+        if (String.valueOf(cause.getMessage()).contains("No such master")) {
+            reportUnknownMasterName();
         } else {
-            failed(why);
+            markFailed(cause);
         }
     }
 
-    private void unknownName() {
-        answer = null;
-        StatefulRedisPubSubConnection<String, String> connection = link.connection();
+    private void reportUnknownMasterName() {
+        lastReport = null;
+        StatefulRedisPubSubConnection<String, String> connection = connector.connection();
         CompletableFuture<List<Map<String, String>>> names = connection == null
                 ? CompletableFuture.completedFuture(List.of())
                 : dispatch(connection.async(), new ListOfMapsOutput<>(StringCodec.UTF8), "SENTINEL", "MASTERS");
         CompletableFuture<List<Map<String, String>>> unused =
-                names.whenComplete((masters, failure) -> context.owner().execute(() -> {
-                    String known = masters == null
+                names.whenComplete((masters, failure) -> context.executor().execute(() -> {
+                    String knownNames = masters == null
                             ? "which it does not tell"
                             : masters.stream()
                                     .map(m -> m.getOrDefault("name", "?"))
                                     .sorted()
                                     .collect(Collectors.joining(", "));
-                    failed(new Problem(
+                    markFailed(new Problem(
                             TopologyException.Kind.UNKNOWN_NAME,
                             "it does not know a primary named "
                                     + context.deployment().primaryName() + "; it knows "
-                                    + (known.isEmpty() ? "none" : known) + "; give one of these names after the #",
+                                    + (knownNames.isEmpty() ? "none" : knownNames)
+                                    + "; give one of these names after the #",
                             true));
                 }));
     }
@@ -123,35 +124,35 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
     }
 
     /** Its last answer, also while it is not reachable; null until it has answered once. */
-    public @Nullable SentinelAnswer answer() {
-        return answer;
+    public @Nullable SentinelReport lastReport() {
+        return lastReport;
     }
 
-    /** When the poll was sent that brought {@link #answer}. */
-    public long answerAskedAt() {
-        return answerAskedAt;
+    /** When the poll was sent that brought {@link #lastReport}. */
+    public long reportPolledAtNanos() {
+        return reportPolledAtNanos;
     }
 
     public SentinelView view() {
         Problem problem = problem();
         return new SentinelView(
                 address,
-                reachable(),
+                isReachable(),
                 problem == null ? null : problem.text(),
-                answer == null ? null : answer.named().primary(),
-                answer == null ? -1 : answer.named().epoch(),
-                answer == null ? "" : answer.flags(),
-                answer == null ? 0 : answer.replicas().size(),
-                answer == null ? 0 : answer.others().size() + answer.nowhere());
+                lastReport == null ? null : lastReport.namedPrimary().primary(),
+                lastReport == null ? -1 : lastReport.namedPrimary().epoch(),
+                lastReport == null ? "" : lastReport.flags(),
+                lastReport == null ? 0 : lastReport.replicas().size(),
+                lastReport == null ? 0 : lastReport.otherSentinels().size() + lastReport.addresslessSentinelCount());
     }
 
     @Override
-    public void up(StatefulRedisPubSubConnection<String, String> connection) {
-        super.up(connection);
+    public void onConnected(StatefulRedisPubSubConnection<String, String> connection) {
+        super.onConnected(connection);
         connection.addListener(new RedisPubSubAdapter<>() {
             @Override
             public void message(String pattern, String channel, String message) {
-                context.owner().execute(onNews);
+                context.executor().execute(onEvent);
             }
         });
         // Each new connection subscribes, and polls right after, since events in between are lost.

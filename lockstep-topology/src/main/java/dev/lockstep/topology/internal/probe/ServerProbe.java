@@ -4,12 +4,12 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException;
-import dev.lockstep.topology.internal.Patience;
 import dev.lockstep.topology.internal.PollBudget;
 import dev.lockstep.topology.internal.ProblemText;
+import dev.lockstep.topology.internal.StallAwareTimeout;
 import dev.lockstep.topology.internal.connect.AsyncClient;
+import dev.lockstep.topology.internal.connect.CacheBypassingResolverGroup;
 import dev.lockstep.topology.internal.connect.ConnectionStyle;
-import dev.lockstep.topology.internal.connect.FreshNames;
 import dev.lockstep.topology.internal.connect.ProbeConnection;
 import dev.lockstep.topology.internal.connect.Problem;
 import io.lettuce.core.api.StatefulConnection;
@@ -21,217 +21,233 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls one server on its own connection, one poll at a time. {@code C} is the type of the connection, {@code A} that of an answer.
+ * Polls one server for the topology watcher, on its own connection, one poll at a time. Confined to the watcher's thread; never blocks.
  *
- * <p>Belongs to the watcher's thread and never waits. A server that is frozen or behind a half-open socket is marked unreachable
- * after the socket timeout, and gets a new connection after the connect timeout. Both are counted with {@link Patience}.
+ * <p>A server that is frozen or behind a half-open socket is marked unreachable after the socket timeout, and gets a new connection after
+ * the connect timeout. Both use {@link StallAwareTimeout}, which does not count time in which this process is stalled.
+ *
+ * @param <C> the type of the connection
+ * @param <A> the result of one poll
  */
 public abstract class ServerProbe<C extends StatefulConnection<String, String>, A>
-        implements ProbeConnection.Events<C> {
+        implements ProbeConnection.Listener<C> {
 
     private static final Logger LOG = LoggerFactory.getLogger(ServerProbe.class);
 
     final NodeAddress address;
     final ProbeContext context;
-    public final ProbeConnection<C> link;
+    public final ProbeConnection<C> connector;
     private final ConnectionStyle style;
 
     /** The answer to the poll that is under way; null between polls. */
-    private @Nullable CompletableFuture<A> poll;
+    private @Nullable CompletableFuture<A> pendingPoll;
 
-    private long polledAt;
+    private long polledAtNanos;
     private boolean slow;
-    private long slowSince;
-    private boolean pollNow;
-    private boolean tried;
-    private boolean heard;
-    private boolean urgent;
-    private @Nullable Problem problem = Problem.late(Node.NOT_ASKED);
+    private long slowSinceNanos;
+    private boolean pollRequested;
+    private boolean attempted;
+    private boolean everReplied;
+    private boolean failoverSuspected;
+    private @Nullable Problem problem = Problem.temporarilyUnreachable(Node.NOT_ASKED);
 
     ServerProbe(NodeAddress address, ProbeContext context, ConnectionStyle style, Supplier<CompletionStage<C>> opener) {
         this.address = address;
         this.context = context;
         this.style = style;
-        this.link = new ProbeConnection<>(() -> dial(opener), context.owner(), this);
+        this.connector = new ProbeConnection<>(() -> dial(opener), context.executor(), this);
     }
 
-    /** Only the first connection may take the address from a cache: any later one has the reason that a server was lost. */
+    /** Only the first connection may use a cached DNS entry: any later one means that the server was lost. */
     private CompletionStage<C> dial(Supplier<CompletionStage<C>> opener) {
-        if (tried) {
-            FreshNames.forget(address, context.clock().getAsLong());
+        if (attempted) {
+            CacheBypassingResolverGroup.invalidate(address, context.nanoClock().getAsLong());
         }
         return opener.get();
     }
 
     @Override
-    public long nextAttempt(long last, int attempts) {
-        Pace pace = context.pace();
-        return pace.nextPoll(
-                last, link.connection() == null ? dialPause(attempts, urgent) : pace.redialPause(attempts));
+    public long nextAttemptNanos(long lastAttemptNanos, int attempts) {
+        PollSchedule schedule = context.schedule();
+        return schedule.nextPollNanos(
+                lastAttemptNanos,
+                connector.connection() == null
+                        ? dialDelayNanos(attempts, failoverSuspected)
+                        : schedule.redialDelayNanos(attempts));
     }
 
-    long dialPause(int attempts, boolean urgent) {
-        boolean refused = problem != null && problem.lasting() && problem.kind() != TopologyException.Kind.UNREACHABLE;
-        return refused ? PollBudget.LONGEST_DIAL_PAUSE : context.pace().dialPause(attempts, urgent);
+    long dialDelayNanos(int attempts, boolean failoverSuspected) {
+        boolean refused =
+                problem != null && problem.permanent() && problem.kind() != TopologyException.Kind.UNREACHABLE;
+        return refused
+                ? PollBudget.MAX_DIAL_DELAY_NANOS
+                : context.schedule().dialDelayNanos(attempts, failoverSuspected);
     }
 
     /** Sends the commands of one poll. */
-    abstract CompletableFuture<A> ask(C connection, long now, boolean urgent);
+    abstract CompletableFuture<A> sendPoll(C connection, long nowNanos, boolean failoverSuspected);
 
-    /** Takes the answer to the latest poll, and calls {@link #succeeded} or {@code failed}. */
-    abstract void answered(A answer);
+    /** Handles the reply to the latest poll. Must call {@link #markReachable} or {@code markFailed}. */
+    abstract void onReply(A reply);
 
-    /** Takes the failure of the latest poll. The connection reports its loss as well, but an error reply arrives only here. */
-    void unanswered(Throwable why) {
-        failed(why);
+    /** Handles the failure of the latest poll. The connection reports its loss as well, but an error reply arrives only here. */
+    void onPollFailure(Throwable cause) {
+        markFailed(cause);
     }
 
     /**
      * Sends a poll that is due, or checks whether the present one is late. Returns when to call again.
      *
-     * @param urgent whether the shard of a data node may be failing over, so that its slot map is wanted too
+     * @param failoverSuspected whether the shard of a data node may be failing over, so that its slot map is wanted too
      */
-    public long duty(long now, long interval, boolean urgent) {
-        this.urgent = urgent;
-        long due = link.duty(now);
-        C connection = link.connection();
+    public long poll(long nowNanos, long intervalNanos, boolean failoverSuspected) {
+        this.failoverSuspected = failoverSuspected;
+        long dueNanos = connector.connectIfDue(nowNanos);
+        C connection = connector.connection();
         if (connection == null) {
-            return due;
+            return dueNanos;
         }
-        if (poll != null) {
-            return checkDelay(poll, connection, now);
+        if (pendingPoll != null) {
+            return checkTimeout(pendingPoll, connection, nowNanos);
         }
-        long next = context.pace().nextPoll(polledAt, interval);
-        if (pollNow || now - next >= 0) {
-            polledAt = now;
-            pollNow = false;
+        long nextPollNanos = context.schedule().nextPollNanos(polledAtNanos, intervalNanos);
+        if (pollRequested || nowNanos - nextPollNanos >= 0) {
+            polledAtNanos = nowNanos;
+            pollRequested = false;
             slow = false;
-            CompletableFuture<A> mine = ask(connection, now, urgent);
-            poll = mine;
-            CompletableFuture<A> unused =
-                    mine.whenComplete((answer, failure) -> whileUnderWay(mine, () -> ended(answer, failure)));
-            return now + context.socketTimeout() / 2;
+            CompletableFuture<A> thisPoll = sendPoll(connection, nowNanos, failoverSuspected);
+            pendingPoll = thisPoll;
+            CompletableFuture<A> unused = thisPoll.whenComplete(
+                    (reply, failure) -> runIfStillPending(thisPoll, () -> onPollCompleted(reply, failure)));
+            return nowNanos + context.socketTimeoutNanos() / 2;
         }
-        return context.pace().rest(next, later -> duty(later, interval, urgent));
+        return context.schedule()
+                .schedulePoll(nextPollNanos, laterNanos -> poll(laterNanos, intervalNanos, failoverSuspected));
     }
 
-    /** Counting costs the event loop wake-ups, so it begins only for a poll that has used half of its time. */
-    private long checkDelay(CompletableFuture<A> mine, C connection, long now) {
-        long slowAt = polledAt + context.socketTimeout() / 2;
-        if (now < slowAt) {
-            return slowAt;
+    /** The stall-aware timers wake the event loop repeatedly, so they start only once a poll has used half of its timeout. */
+    private long checkTimeout(CompletableFuture<A> thisPoll, C connection, long nowNanos) {
+        long slowAtNanos = polledAtNanos + context.socketTimeoutNanos() / 2;
+        if (nowNanos < slowAtNanos) {
+            return slowAtNanos;
         }
         if (!slow) {
             slow = true;
-            slowSince = now;
-            countSilence(mine, connection);
+            slowSinceNanos = nowNanos;
+            startTimeouts(thisPoll, connection);
         }
-        long blockedAt = slowSince + hopelessAfter() + Patience.LONGEST_STALL;
-        if (now < blockedAt) {
-            return blockedAt;
+        long stallDeadlineNanos = slowSinceNanos + reconnectAfterNanos() + StallAwareTimeout.MAX_STALL_NANOS;
+        if (nowNanos < stallDeadlineNanos) {
+            return stallDeadlineNanos;
         }
-        giveUp(); // the next connection may get another event loop
-        return now;
+        dropConnection(); // the event loop seems blocked, and the next connection may get another
+        return nowNanos;
     }
 
-    private void countSilence(CompletableFuture<A> mine, C connection) {
+    private void startTimeouts(CompletableFuture<A> thisPoll, C connection) {
         AsyncClient client = style.sentinel() ? context.sentinelClient() : context.client();
-        Patience.Reader reader = Patience.on(client.eventLoopOf(connection));
-        Problem late = new Problem(
+        StallAwareTimeout.Scheduler scheduler = StallAwareTimeout.schedulerOf(client.eventLoopOf(connection));
+        Problem timedOut = new Problem(
                 TopologyException.Kind.UNREACHABLE,
                 ProblemText.NO_ANSWER_WITHIN
                         + context.deployment().socketTimeout().toMillis() + " ms",
                 false,
                 ProblemCause.SLOW_REPLY);
-        Patience.expect(mine, context.socketTimeout() / 2, reader, () -> {
-            whileUnderWay(mine, () -> failed(late));
-            Patience.expect(
-                    mine, hopelessAfter() - context.socketTimeout(), reader, () -> whileUnderWay(mine, this::giveUp));
+        StallAwareTimeout.start(thisPoll, context.socketTimeoutNanos() / 2, scheduler, () -> {
+            runIfStillPending(thisPoll, () -> markFailed(timedOut));
+            StallAwareTimeout.start(
+                    thisPoll,
+                    reconnectAfterNanos() - context.socketTimeoutNanos(),
+                    scheduler,
+                    () -> runIfStillPending(thisPoll, this::dropConnection));
         });
     }
 
-    private long hopelessAfter() {
-        return Math.max(context.connectTimeout(), 2 * context.socketTimeout());
+    private long reconnectAfterNanos() {
+        return Math.max(context.connectTimeoutNanos(), 2 * context.socketTimeoutNanos());
     }
 
-    private void giveUp() {
+    private void dropConnection() {
         LOG.debug("Closing the polling connection to {}: no reply", address);
-        link.drop(new Problem.PollTimeoutException());
+        connector.drop(new Problem.PollTimeoutException());
     }
 
     /** Runs the action on the watcher's thread, unless that poll has ended by then. Any thread may call this. */
     @SuppressWarnings("ReferenceEquality") // each poll has its own future
-    private void whileUnderWay(CompletableFuture<A> mine, Runnable action) {
-        context.owner().execute(() -> {
-            if (poll == mine) {
+    private void runIfStillPending(CompletableFuture<A> thisPoll, Runnable action) {
+        context.executor().execute(() -> {
+            if (pendingPoll == thisPoll) {
                 action.run();
             }
         });
     }
 
-    private void ended(@Nullable A answer, @Nullable Throwable failure) {
-        poll = null;
-        if (answer != null) {
-            answered(answer);
+    private void onPollCompleted(@Nullable A reply, @Nullable Throwable failure) {
+        pendingPoll = null;
+        if (reply != null) {
+            onReply(reply);
         } else {
-            unanswered(failure == null ? new IllegalStateException("no answer") : failure);
+            onPollFailure(failure == null ? new IllegalStateException("no answer") : failure);
         }
     }
 
-    void succeeded() {
+    void markReachable() {
         if (problem != null) {
             LOG.debug("{} is reachable", address);
         }
         problem = null;
-        tried = true;
-        heard = true;
-        link.healthy();
+        attempted = true;
+        everReplied = true;
+        connector.resetBackoff();
     }
 
-    void failed(Throwable why) {
-        failed(heard && Problem.isClosing(why) ? Problem.CLOSING : Problem.of(why, style));
+    void markFailed(Throwable cause) {
+        markFailed(
+                everReplied && Problem.isClosedDuringHandshake(cause)
+                        ? Problem.CLOSES_NEW_CONNECTIONS
+                        : Problem.of(cause, style));
     }
 
-    void failed(Problem why) {
-        if (!tried || problem == null || problem.kind() != why.kind() || problem.cause() != why.cause()) {
+    void markFailed(Problem cause) {
+        if (!attempted || problem == null || problem.kind() != cause.kind() || problem.cause() != cause.cause()) {
             // Not the text: an error reply may echo the arguments of AUTH.
-            LOG.debug("{} is unusable: {}, {}", address, why.kind(), why.cause());
+            LOG.debug("{} is unusable: {}, {}", address, cause.kind(), cause.cause());
         }
-        problem = why;
-        tried = true;
+        problem = cause;
+        attempted = true;
     }
 
     /** Makes the next poll due at once. */
     public void pollNow() {
-        pollNow = true;
+        pollRequested = true;
     }
 
     /** As {@link #pollNow()} if true. If false, withdraws an earlier request, which the latest poll has served. */
-    void pollNowOnlyIf(boolean needed) {
-        pollNow = needed;
+    void setPollRequested(boolean needed) {
+        pollRequested = needed;
     }
 
     /** When the latest poll was sent. */
-    long polledAt() {
-        return polledAt;
+    long polledAtNanos() {
+        return polledAtNanos;
     }
 
     public NodeAddress address() {
         return address;
     }
 
-    public boolean reachable() {
+    public boolean isReachable() {
         return problem == null;
     }
 
     /** Whether the server has answered or failed at least once. */
-    public boolean tried() {
-        return tried;
+    public boolean wasAttempted() {
+        return attempted;
     }
 
     /** Whether the server has answered at least once. */
-    public boolean heard() {
-        return heard;
+    public boolean hasEverReplied() {
+        return everReplied;
     }
 
     public @Nullable Problem problem() {
@@ -239,19 +255,19 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     }
 
     @Override
-    public void up(C connection) {
+    public void onConnected(C connection) {
         LOG.debug("Opened a polling connection to {}", address);
-        poll = null;
-        pollNow = true;
+        pendingPoll = null;
+        pollRequested = true;
     }
 
     @Override
-    public void down(Throwable why) {
-        poll = null;
-        failed(why);
+    public void onDisconnected(Throwable cause) {
+        pendingPoll = null;
+        markFailed(cause);
     }
 
     public void close() {
-        link.close();
+        connector.close();
     }
 }

@@ -7,20 +7,20 @@ import java.util.Set;
 final class AclRules {
     /* ACL DRYRUN came with Redis 7.0. ACL LIST gives the rules in the order in which they apply. */
 
-    /** The categories of PSYNC, and all. */
-    private static final Set<String> KINDS = Set.of("@all", "@admin", "@slow", "@dangerous", "psync");
+    /** The command itself, and the ACL categories that include it. */
+    private static final Set<String> PSYNC_RULE_NAMES = Set.of("@all", "@admin", "@slow", "@dangerous", "psync");
 
     private AclRules() {}
 
-    /** Whether a user may ask for a copy of the data; true also if the answer does not name it. */
-    static boolean allowPsync(List<String> users, String user) {
-        String start = "user " + user + " ";
+    /** Whether the user may run PSYNC; true also if the user is not listed. */
+    static boolean isPsyncAllowed(List<String> aclList, String user) {
+        String prefix = "user " + user + " ";
         boolean allowed = true;
-        for (String line : users) {
-            if (line.startsWith(start)) {
+        for (String line : aclList) {
+            if (line.startsWith(prefix)) {
                 allowed = false;
-                for (String rule : line.substring(start.length()).split(" ", -1)) {
-                    if (rule.length() > 1 && KINDS.contains(rule.substring(1))) {
+                for (String rule : line.substring(prefix.length()).split(" ", -1)) {
+                    if (rule.length() > 1 && PSYNC_RULE_NAMES.contains(rule.substring(1))) {
                         allowed = rule.startsWith("+");
                     }
                 }

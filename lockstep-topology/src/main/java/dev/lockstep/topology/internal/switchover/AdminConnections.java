@@ -22,22 +22,22 @@ import org.jspecify.annotations.Nullable;
 /** One {@link AdminConnection} to each server of a deployment, opened when it is first used. Not thread-safe. */
 public final class AdminConnections implements AutoCloseable {
 
-    private static final Duration CLOSED = Duration.ofSeconds(1);
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(1);
 
     private final Dialer dialer;
     private final RedisClient dataNodeClient;
     private final RedisClient sentinelClient;
-    private final @Nullable String name;
+    private final @Nullable String clientName;
     private final Map<NodeAddress, AdminConnection> dataNodes = new HashMap<>();
     private final Map<NodeAddress, AdminConnection> sentinels = new HashMap<>();
 
-    /** @param name what data nodes show of these connections in {@code CLIENT LIST}; null for the deployment's own name */
+    /** @param clientName the name of data node connections in {@code CLIENT LIST}; null for the deployment's client name */
     public AdminConnections(
-            Dialer dialer, RedisClient dataNodeClient, RedisClient sentinelClient, @Nullable String name) {
+            Dialer dialer, RedisClient dataNodeClient, RedisClient sentinelClient, @Nullable String clientName) {
         this.dialer = dialer;
         this.dataNodeClient = dataNodeClient;
         this.sentinelClient = sentinelClient;
-        this.name = name;
+        this.clientName = clientName;
     }
 
     public Deployment deployment() {
@@ -45,31 +45,31 @@ public final class AdminConnections implements AutoCloseable {
     }
 
     AdminConnection dataNode(NodeAddress address) {
-        return dataNodes.computeIfAbsent(address, this::another);
+        return dataNodes.computeIfAbsent(address, this::newConnection);
     }
 
-    /** A further connection to a data node, which the caller closes. */
-    public AdminConnection another(NodeAddress address) {
+    /** Creates an unshared connection to a data node, which the caller must close. */
+    public AdminConnection newConnection(NodeAddress address) {
         RedisURI uri = deployment().dataNode(address);
-        if (name != null) {
-            uri.setClientName(name);
+        if (clientName != null) {
+            uri.setClientName(clientName);
         }
-        return connection(address.toString(), dataNodeClient, uri, ConnectionStyle.toDataNode(deployment()));
+        return create(address.toString(), dataNodeClient, uri, ConnectionStyle.toDataNode(deployment()));
     }
 
     public AdminConnection sentinel(NodeAddress address) {
         return sentinels.computeIfAbsent(
                 address,
-                a -> connection(
+                a -> create(
                         "sentinel " + a,
                         sentinelClient,
                         deployment().sentinelNode(a),
                         ConnectionStyle.toSentinel(deployment())));
     }
 
-    private AdminConnection connection(String server, RedisClient client, RedisURI uri, ConnectionStyle style) {
-        // The connection lives for seconds. Credentials that are renewed meanwhile would be sent into its transactions.
-        Credentials.neverRenew(uri);
+    private AdminConnection create(String server, RedisClient client, RedisURI uri, ConnectionStyle style) {
+        // The connection lives only for seconds, and a re-authentication could send AUTH in the middle of a MULTI.
+        Credentials.disableRenewal(uri);
         return new AdminConnection(
                 server,
                 () -> client.connectAsync(StringCodec.UTF8, uri),
@@ -77,7 +77,7 @@ public final class AdminConnections implements AutoCloseable {
                 failure -> Problem.of(failure, style).text());
     }
 
-    /** The sentinels that were asked so far. */
+    /** The sentinels for which a connection has been requested. */
     List<NodeAddress> sentinels() {
         return List.copyOf(sentinels.keySet());
     }
@@ -87,8 +87,8 @@ public final class AdminConnections implements AutoCloseable {
         List<AdminConnection> all = new ArrayList<>(dataNodes.values());
         all.addAll(sentinels.values());
         CompletableFuture.allOf(all.stream().map(AdminConnection::close).toArray(CompletableFuture<?>[]::new))
-                .orTimeout(CLOSED.toMillis(), TimeUnit.MILLISECONDS)
-                .exceptionally(late -> null)
+                .orTimeout(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .exceptionally(timeout -> null)
                 .join();
     }
 }

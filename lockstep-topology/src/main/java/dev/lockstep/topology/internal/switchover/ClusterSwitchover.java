@@ -26,46 +26,52 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The switchover of one shard of a Redis Cluster. Lockstep orders it at the replica, and the servers carry it out. */
+/**
+ * Performs a switchover (a planned change of primary, without data loss) of one Redis Cluster shard. It checks the preconditions, sends
+ * {@code CLUSTER FAILOVER} to the replica, and waits for the result.
+ */
 final class ClusterSwitchover {
-    /* CLUSTER FAILOVER, without FORCE or TAKEOVER: the replica has its primary hold writes back, waits until it has applied
-     * everything, and has the other primaries vote for it. If it cannot, it gives up after 5 s, and the old primary goes on. The
-     * replica takes over the slots that it believes its primary to own, so SlotCheck compares them first. */
+    /* With CLUSTER FAILOVER (no FORCE or TAKEOVER), the primary pauses writes, the replica catches up, and the other primaries vote for it.
+     * If that fails, the replica gives up after 5 s and the old primary continues. The replica takes over the slots that its own map
+     * assigns to its primary, so SlotCheck compares the two maps first. */
 
     private static final Logger LOG = LoggerFactory.getLogger(ClusterSwitchover.class);
-    /** A primary that answers late on a busy machine is not gone. */
-    private static final Duration NOTICED = Duration.ofSeconds(3);
+    /** Allows for a primary that replies late on a busy machine. */
+    private static final Duration PRIMARIES_REACHABLE_TIMEOUT = Duration.ofSeconds(3);
 
-    private static final Duration GIVEN_UP = Duration.ofSeconds(7);
-    private static final Duration SETTLED = Duration.ofSeconds(10);
-    private static final Duration NEWS_OF_SLOTS = Duration.ofSeconds(10);
+    private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(7);
+    private static final Duration CONVERGENCE_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration SLOT_AGREEMENT_TIMEOUT = Duration.ofSeconds(10);
 
-    private static final String MAYBE_LATER =
+    private static final String LATE_TAKEOVER_HINT =
             "A replica that was only frozen may still take over by itself, without loss; see its log";
-    private static final String VOTES =
+    private static final String VOTE_INTERVAL_HINT =
             "The other primaries vote for replicas of one primary only once in twice the cluster-node-timeout."
                     + " If that was the reason, try again later. ";
 
-    private final SwitchoverRun run;
+    private final SwitchoverContext context;
 
-    ClusterSwitchover(SwitchoverRun run) {
-        this.run = run;
+    ClusterSwitchover(SwitchoverContext context) {
+        this.context = context;
     }
 
-    Switchover run(@Nullable NodeAddress wanted) {
+    Switchover run(@Nullable NodeAddress requestedTarget) {
         try {
-            run.tell("Looking at the cluster ...");
-            run.await(NOTICED, () -> run.watcher().current().shards().stream().allMatch(ClusterSwitchover::isLed));
-            Topology topology = run.watcher().current();
+            context.reportProgress("Looking at the cluster ...");
+            context.await(
+                    PRIMARIES_REACHABLE_TIMEOUT,
+                    () -> context.watcher().current().shards().stream()
+                            .allMatch(ClusterSwitchover::hasReachablePrimary));
+            Topology topology = context.watcher().current();
             checkMajority(topology);
-            Shard shard = shard(topology, wanted);
+            Shard shard = selectShard(topology, requestedTarget);
             Node primary = shard.primary();
             if (primary == null || !primary.reachable()) {
                 throw SwitchoverErrors.refused("the primary of shard " + shard.name()
                         + " does not answer; that needs a failover, not a switchover");
             }
-            NodeAddress target = wanted == null ? foremost(shard) : wanted;
-            return handOver(shard.name(), primary.address(), target, others(shard, primary.address()), false);
+            NodeAddress target = requestedTarget == null ? mostUpToDateReplica(shard) : requestedTarget;
+            return handOver(shard.name(), primary.address(), target, connectedMembers(shard, primary.address()), false);
         } catch (SwitchoverException e) {
             throw e;
         } catch (RedisException e) {
@@ -78,39 +84,40 @@ final class ClusterSwitchover {
         List<Shard> voters = topology.shards().stream()
                 .filter(shard -> !shard.slots().isEmpty())
                 .toList();
-        long present = voters.stream().filter(ClusterSwitchover::isLed).count();
-        if (present * 2 <= voters.size()) {
-            throw SwitchoverErrors.refused("only " + present + " of " + voters.size()
+        long reachableCount =
+                voters.stream().filter(ClusterSwitchover::hasReachablePrimary).count();
+        if (reachableCount * 2 <= voters.size()) {
+            throw SwitchoverErrors.refused("only " + reachableCount + " of " + voters.size()
                     + " primaries answer, and a majority has to vote; bring them back");
         }
     }
 
-    private static boolean isLed(Shard shard) {
+    private static boolean hasReachablePrimary(Shard shard) {
         return shard.primary() != null && shard.primary().reachable();
     }
 
-    private static Shard shard(Topology topology, @Nullable NodeAddress wanted) {
+    private static Shard selectShard(Topology topology, @Nullable NodeAddress requestedTarget) {
         List<Shard> shards = topology.shards();
-        if (wanted == null) {
+        if (requestedTarget == null) {
             if (shards.size() == 1) {
                 return shards.get(0);
             }
             throw SwitchoverErrors.refused("the cluster has " + shards.size()
-                    + " shards; say which replica shall be primary: " + replicas(shards));
+                    + " shards; say which replica shall be primary: " + describeReplicas(shards));
         }
         for (Shard shard : shards) {
-            if (shard.primary() != null && shard.primary().address().equals(wanted)) {
-                throw SwitchoverErrors.refused(wanted + " is the primary of its shard already");
+            if (shard.primary() != null && shard.primary().address().equals(requestedTarget)) {
+                throw SwitchoverErrors.refused(requestedTarget + " is the primary of its shard already");
             }
-            if (shard.replicas().stream().anyMatch(replica -> replica.address().equals(wanted))) {
+            if (shard.replicas().stream().anyMatch(replica -> replica.address().equals(requestedTarget))) {
                 return shard;
             }
         }
         throw SwitchoverErrors.refused(
-                wanted + " is not a replica of the cluster; its replicas are " + replicas(shards));
+                requestedTarget + " is not a replica of the cluster; its replicas are " + describeReplicas(shards));
     }
 
-    private static String replicas(List<Shard> shards) {
+    private static String describeReplicas(List<Shard> shards) {
         return shards.stream()
                 .flatMap(shard -> shard.replicas().stream())
                 .map(replica -> replica.address().toString())
@@ -118,13 +125,15 @@ final class ClusterSwitchover {
     }
 
     /** The answering replica with the highest offset. */
-    private NodeAddress foremost(Shard shard) {
+    private NodeAddress mostUpToDateReplica(Shard shard) {
         Map<NodeAddress, Long> offsets = new HashMap<>();
         for (Node replica : shard.replicas()) {
             try {
                 offsets.put(
                         replica.address(),
-                        run.replication(replica.address()).position().offset());
+                        context.fetchReplicationInfo(replica.address())
+                                .position()
+                                .offset());
             } catch (RedisException e) {
                 LOG.info("{}", e.getMessage());
             }
@@ -139,124 +148,140 @@ final class ClusterSwitchover {
     /**
      * Has a replica take over.
      *
-     * @param others the old primary and the replicas that are to follow the new one
-     * @param back whether this switchover undoes another one
+     * @param members the old primary and the replicas that are to follow the new one
+     * @param isReversal whether this switchover undoes another one
      */
     private Switchover handOver(
-            String shard, NodeAddress old, NodeAddress target, Set<NodeAddress> others, boolean back) {
-        ReplicationInfo leads = run.replication(old);
-        ReplicationInfo copy = run.replication(target);
-        String objection = ReplicaCheck.objection(old, leads, target, copy);
-        if (leads.role() != Role.PRIMARY || objection != null) {
+            String shard, NodeAddress oldPrimary, NodeAddress target, Set<NodeAddress> members, boolean isReversal) {
+        ReplicationInfo primaryInfo = context.fetchReplicationInfo(oldPrimary);
+        ReplicationInfo targetInfo = context.fetchReplicationInfo(target);
+        String objection = ReplicaCheck.objection(oldPrimary, primaryInfo, target, targetInfo);
+        if (primaryInfo.role() != Role.PRIMARY || objection != null) {
             throw SwitchoverErrors.refused(
-                    objection != null ? "replica " + target + " " + objection : old + " says that it is a replica");
+                    objection != null
+                            ? "replica " + target + " " + objection
+                            : oldPrimary + " says that it is a replica");
         }
-        String hidden = new FollowTrial(run.connections()).check(old, List.of(target), others);
-        if (hidden != null) {
-            run.tell("Whether all nodes can log in at " + target + " will only be seen afterwards, since " + hidden);
+        String uncheckedReason =
+                new ReplicationLoginCheck(context.connections()).check(oldPrimary, List.of(target), members);
+        if (uncheckedReason != null) {
+            context.reportProgress("Whether all nodes can log in at " + target + " will only be seen afterwards, since "
+                    + uncheckedReason);
         }
-        if (!back) {
-            new SuccessorCheck(run).check(old, List.of(target), others.size() - 1);
+        if (!isReversal) {
+            new SuccessorCheck(context).check(oldPrimary, List.of(target), members.size() - 1);
         }
-        checkSlots(old, target);
-        run.orStop();
-        long orderedAt = run.now();
-        order(old, target);
-        run.tell("Replica " + target + " was told to take over from " + old + " ...");
-        NodePoll poll = new NodePoll(run, List.of(target, old));
+        checkSlots(oldPrimary, target);
+        context.checkNotCancelled();
+        long requestedAtNanos = context.nowNanos();
+        sendFailover(oldPrimary, target);
+        context.reportProgress("Replica " + target + " was told to take over from " + oldPrimary + " ...");
+        ReplicationInfoPoller poll = new ReplicationInfoPoller(context, List.of(target, oldPrimary));
         boolean done = poll.await(
-                GIVEN_UP, answers -> is(Role.PRIMARY, answers.get(target)) && is(Role.REPLICA, answers.get(old)));
-        Duration gap = Duration.ofNanos(run.now() - orderedAt);
-        ReplicationInfo promoted = poll.answers().get(target);
-        if (!is(Role.PRIMARY, promoted) || promoted == null) {
-            throw failed(old, target, poll.answers());
+                PROMOTION_TIMEOUT,
+                infoByNode -> hasRole(Role.PRIMARY, infoByNode.get(target))
+                        && hasRole(Role.REPLICA, infoByNode.get(oldPrimary)));
+        Duration writeGap = Duration.ofNanos(context.nowNanos() - requestedAtNanos);
+        ReplicationInfo promoted = poll.infoByNode().get(target);
+        if (!hasRole(Role.PRIMARY, promoted) || promoted == null) {
+            throw promotionFailure(oldPrimary, target, poll.infoByNode());
         }
         List<String> remarks = new ArrayList<>();
         if (!done) {
-            remarks.add(old + " has not yet said that it is a replica");
+            remarks.add(oldPrimary + " has not yet said that it is a replica");
         }
-        run.tell(target + " is the primary; writes were paused for " + gap.toMillis() + " ms at most");
-        Set<NodeAddress> rest = new TreeSet<>(others);
-        rest.remove(target);
-        Followers followers = new Followers(run, target, rest);
-        List<String> missing = new ArrayList<>();
-        boolean settled = run.await(SETTLED, () -> {
-            missing.clear();
-            missing.addAll(followers.missing());
-            if (!run.believes(target)) {
-                missing.add("the nodes of the cluster do not agree yet that it is the primary");
+        context.reportProgress(
+                target + " is the primary; writes were paused for " + writeGap.toMillis() + " ms at most");
+        Set<NodeAddress> expectedReplicas = new TreeSet<>(members);
+        expectedReplicas.remove(target);
+        FollowerCheck followers = new FollowerCheck(context, target, expectedReplicas);
+        List<String> pending = new ArrayList<>();
+        boolean converged = context.await(CONVERGENCE_TIMEOUT, () -> {
+            pending.clear();
+            pending.addAll(followers.describePending());
+            if (!context.isPrimaryInTopology(target)) {
+                pending.add("the nodes of the cluster do not agree yet that it is the primary");
             }
-            return missing.isEmpty();
+            return pending.isEmpty();
         });
-        if (!settled) {
-            Set<NodeAddress> out = followers.shutOutForGood();
-            if (!back && !out.isEmpty()) {
-                throw new SwitchoverReversal(run, old, target, out)
-                        .take(() -> handOver(shard, target, old, others, true));
+        if (!converged) {
+            Set<NodeAddress> unableToFollow = followers.awaitNodesUnableToFollow();
+            if (!isReversal && !unableToFollow.isEmpty()) {
+                throw new SwitchoverReversal(context, oldPrimary, target, unableToFollow)
+                        .tryReverse(() -> handOver(shard, target, oldPrimary, members, true));
             }
-            remarks.add("After " + SETTLED.toSeconds() + " s some servers have not noticed yet: "
-                    + String.join("; ", missing));
+            remarks.add("After " + CONVERGENCE_TIMEOUT.toSeconds() + " s some servers have not noticed yet: "
+                    + String.join("; ", pending));
         }
-        Position cut = new Position(leads.position().history(), promoted.parentCut());
-        return new Switchover(shard, old, target, gap, cut, promoted.position().history(), remarks);
+        Position forkPosition = new Position(primaryInfo.position().history(), promoted.parentCut());
+        return new Switchover(
+                shard,
+                oldPrimary,
+                target,
+                writeGap,
+                forkPosition,
+                promoted.position().history(),
+                remarks);
     }
 
     /** The old primary, and the replicas that have a link to it. */
-    private static Set<NodeAddress> others(Shard shard, NodeAddress old) {
-        Set<NodeAddress> others = new TreeSet<>(Set.of(old));
+    private static Set<NodeAddress> connectedMembers(Shard shard, NodeAddress oldPrimary) {
+        Set<NodeAddress> members = new TreeSet<>(Set.of(oldPrimary));
         for (Node replica : shard.replicas()) {
             if (replica.reachable() && replica.info() != null && replica.info().linkUp()) {
-                others.add(replica.address());
+                members.add(replica.address());
             }
         }
-        return others;
+        return members;
     }
 
     /** Waits until the replica knows which slots it is to take over. */
-    private void checkSlots(NodeAddress old, NodeAddress target) {
+    private void checkSlots(NodeAddress oldPrimary, NodeAddress target) {
         String[] objection = {null};
-        boolean agree = run.await(NEWS_OF_SLOTS, () -> {
-            String primary = run.dataNode(old).ask("CLUSTER", "NODES");
+        boolean agree = context.await(SLOT_AGREEMENT_TIMEOUT, () -> {
+            String primary = context.dataNode(oldPrimary).execute("CLUSTER", "NODES");
             if (!NodeLine.movingSlots(primary).isEmpty()) {
-                throw SwitchoverErrors.refused("slots are being moved to or from " + old
+                throw SwitchoverErrors.refused("slots are being moved to or from " + oldPrimary
                         + "; finish that first (redis-cli --cluster fix, if it was broken off)");
             }
-            String replica = run.dataNode(target).ask("CLUSTER", "NODES");
+            String replica = context.dataNode(target).execute("CLUSTER", "NODES");
             objection[0] = SlotCheck.objection(ClusterNodes.parse(primary), ClusterNodes.parse(replica));
             return objection[0] == null;
         });
         if (!agree) {
             throw SwitchoverErrors.refused("replica " + target + " " + objection[0] + ", within "
-                    + NEWS_OF_SLOTS.toSeconds() + " s; is it cut off from other nodes?");
+                    + SLOT_AGREEMENT_TIMEOUT.toSeconds() + " s; is it cut off from other nodes?");
         }
     }
 
-    private void order(NodeAddress old, NodeAddress target) {
+    private void sendFailover(NodeAddress oldPrimary, NodeAddress target) {
         try {
-            run.dataNode(target).ask("CLUSTER", "FAILOVER");
+            context.dataNode(target).execute("CLUSTER", "FAILOVER");
         } catch (RedisCommandExecutionException e) {
             throw e;
         } catch (RedisException e) {
             throw new SwitchoverException(
                     false,
-                    "The switchover failed: " + e.getMessage() + ". " + old + " goes on as the primary. "
-                            + MAYBE_LATER);
+                    "The switchover failed: " + e.getMessage() + ". " + oldPrimary + " goes on as the primary. "
+                            + LATE_TAKEOVER_HINT);
         }
     }
 
-    private static boolean is(Role role, @Nullable ReplicationInfo info) {
+    private static boolean hasRole(Role role, @Nullable ReplicationInfo info) {
         return info != null && info.role() == role;
     }
 
-    private static SwitchoverException failed(
-            NodeAddress old, NodeAddress target, Map<NodeAddress, ReplicationInfo> answers) {
-        boolean goesOn = is(Role.PRIMARY, answers.get(old));
-        String why = "The switchover failed: " + target + " has not become primary within " + GIVEN_UP.toSeconds()
-                + " s after CLUSTER FAILOVER, though it had accepted it; ";
-        return goesOn
+    private static SwitchoverException promotionFailure(
+            NodeAddress oldPrimary, NodeAddress target, Map<NodeAddress, ReplicationInfo> infoByNode) {
+        boolean stillPrimary = hasRole(Role.PRIMARY, infoByNode.get(oldPrimary));
+        String message = "The switchover failed: " + target + " has not become primary within "
+                + PROMOTION_TIMEOUT.toSeconds() + " s after CLUSTER FAILOVER, though it had accepted it; ";
+        return stillPrimary
                 ? new SwitchoverException(
-                        false, why + old + " goes on as the primary, and nothing was lost. " + VOTES + MAYBE_LATER)
+                        false,
+                        message + oldPrimary + " goes on as the primary, and nothing was lost. " + VOTE_INTERVAL_HINT
+                                + LATE_TAKEOVER_HINT)
                 : new SwitchoverException(
-                        true, why + "and " + old + " does not say that it is the primary; see both logs");
+                        true, message + "and " + oldPrimary + " does not say that it is the primary; see both logs");
     }
 }

@@ -20,282 +20,300 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The part of a Sentinel switchover in which no node takes writes: from the old primary's last write to the new one's first. */
+/** The critical section of a Sentinel switchover (a planned change of primary), during which no node accepts writes. */
 final class Handover {
-    /* SENTINEL FAILOVER alone loses what the old primary acknowledges until it is demoted, 10 to 11 s later. So:
+    /* SENTINEL FAILOVER alone loses the writes that the old primary acknowledges until it is demoted, 10 to 11 s later. So:
+     * 1. Pause writes at the old primary, then read its offset: no acknowledged write has a higher one.
+     * 2. Wait until every candidate replica has reached that offset.
+     * 3. Send SENTINEL FAILOVER, and wait until a replica reports that it is a primary.
+     * 4. Make the old primary its replica, and only then unpause: waiting writers get READONLY, and nothing is executed.
      *
-     *   1. Hold writes back at the old primary, then read its offset: no acknowledged write has a higher one.
-     *   2. Wait until every replica that may be chosen has applied that much.
-     *   3. Order the failover, and wait until a replica says that it is a primary.
-     *   4. Make the old primary its replica, and only then release the writers: they get READONLY, and nothing is executed.
+     * A primary pings its replicas every 10 s, which advances its offset even while writes are paused. A ping between 3 and 4 would make
+     * the two replication streams diverge: the old primary would need a full sync, and clients would report their last writes as lost. So
+     * pings are suspended.
      *
-     * A primary pings its replicas every 10 s, and that adds to its history though writes are held back. Between 3 and 4 a ping would
-     * split the two histories: the old primary would need a full copy, and clients would take their last writes for lost. So pings are
-     * suspended meanwhile.
+     * After a failure before 3, writes are unpaused and nothing has changed. If no replica is promoted in 3, a frozen sentinel or replica
+     * may still perform the failover later, after the old primary has accepted new writes. So SENTINEL RESET cancels it first, on the same
+     * connection, so that even a frozen sentinel reads both commands together. If a replica is promoted after that, no sentinel names it,
+     * and the sentinels demote it.
      *
-     * If the handover ends before 3, writes are released, and nothing has changed. If no replica is promoted in 3, a frozen sentinel
-     * or replica may still carry out the order later, when the old primary has taken writes again. So SENTINEL RESET cancels the order
-     * first. It goes out on the order's connection, so that even a frozen sentinel reads the two together. If a replica promotes
-     * itself after that, no sentinel names it, and the sentinels make it a replica again.
-     *
-     * If this process dies, the pause ends by itself, but not before the sentinels have demoted the old primary in case they got the
-     * order. */
+     * If this process dies, the pause expires, but not before sentinels that received the command have demoted the old primary. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Handover.class);
 
-    /** Longer than the steps before the order, a promotion, and the demotion by sentinels (11.3 s) together. */
-    private static final Duration PAUSE = Duration.ofSeconds(20);
+    /** Longer than steps 1 and 2, a promotion, and the demotion by sentinels (11.3 s) together. */
+    private static final Duration WRITE_PAUSE = Duration.ofSeconds(20);
 
-    private static final Duration CATCH_UP = Duration.ofMillis(800);
-    /** Later than this the order is not given any more: too little would be left of the pause. */
-    private static final Duration LATEST_ORDER = Duration.ofSeconds(2);
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofMillis(800);
+    /** After this, SENTINEL FAILOVER is not sent, because too little of the write pause would remain. */
+    private static final Duration MAX_DELAY_BEFORE_FAILOVER = Duration.ofSeconds(2);
 
-    private static final Duration PROMOTION = Duration.ofSeconds(5);
-    private static final Duration ORDER_ANSWERED = Duration.ofSeconds(1);
-    private static final Duration LAST_LOOK = Duration.ofMillis(300);
-    private static final Duration DEMOTION = Duration.ofSeconds(3);
+    private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration SENTINEL_REPLY_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration LATE_PROMOTION_WAIT = Duration.ofMillis(300);
+    private static final Duration DEMOTION_TIMEOUT = Duration.ofSeconds(3);
 
-    private static final String PINGS = "repl-ping-replica-period";
-    /** In seconds. If the old value is never restored, replicas still hear the sentinels' messages. */
-    private static final String HARDLY_EVER = "1000000";
+    private static final String PING_PERIOD_SETTING = "repl-ping-replica-period";
+    /** Safe even if the old value is never restored: replicas still receive the sentinels' messages. */
+    private static final String SUSPENDED_PING_PERIOD_SECONDS = "1000000";
 
-    private final SwitchoverRun run;
-    private final GroupState group;
+    private final SwitchoverContext context;
+    private final SentinelGroupSnapshot group;
     private final SwitchoverDecision decision;
-    private final Undo undo;
-    private final AdminConnection old;
+    private final UndoLog undo;
+    private final AdminConnection oldPrimary;
     private final AdminConnection sentinel;
     private final List<String> remarks = new ArrayList<>();
-    private @Nullable String pings;
+    private @Nullable String originalPingPeriodSeconds;
 
-    Handover(SwitchoverRun run, GroupState group, SwitchoverDecision decision, Undo undo) {
-        this.run = run;
+    Handover(SwitchoverContext context, SentinelGroupSnapshot group, SwitchoverDecision decision, UndoLog undo) {
+        this.context = context;
         this.group = group;
         this.decision = decision;
         this.undo = undo;
-        this.old = run.dataNode(group.primary());
-        this.sentinel = run.sentinel(decision.sentinel());
+        this.oldPrimary = context.dataNode(group.primary());
+        this.sentinel = context.sentinel(decision.sentinel());
     }
 
-    /** Returns when the new primary takes writes and the old one turns them away. */
+    /** Returns when the new primary accepts writes and the old one rejects them. */
     Switchover run() {
         List<NodeAddress> candidates = decision.candidates();
-        candidates.forEach(run::replication); // connects, and finds slow replicas, before writes wait
-        run.orStop();
-        holdPings();
-        long pausedAt = run.now();
-        Position last = pause();
-        NodePoll poll = new NodePoll(run, candidates);
-        if (!poll.await(CATCH_UP, answers -> candidates.stream().allMatch(copy -> has(answers.get(copy), last)))) {
-            throw failed("not every replica had applied everything " + CATCH_UP.toMillis()
-                    + " ms after writes were held back: " + standing(poll.answers(), last)
+        candidates.forEach(context::fetchReplicationInfo); // connects, and finds slow replicas, before writes wait
+        context.checkNotCancelled();
+        suspendPings();
+        long pausedAtNanos = context.nowNanos();
+        Position finalPosition = pauseWrites();
+        ReplicationInfoPoller poll = new ReplicationInfoPoller(context, candidates);
+        if (!poll.await(
+                CATCH_UP_TIMEOUT,
+                infoByNode ->
+                        candidates.stream().allMatch(replica -> hasReached(infoByNode.get(replica), finalPosition)))) {
+            throw failure("not every replica had applied everything " + CATCH_UP_TIMEOUT.toMillis()
+                    + " ms after writes were held back: " + describePositions(poll.infoByNode(), finalPosition)
                     + "; try again when they lag less");
         }
-        run.tell("Writes are held back at " + last.brief()
+        context.reportProgress("Writes are held back at " + finalPosition.brief()
                 + ", which every replica has applied. Ordering the failover ...");
-        run.orStop();
-        if (run.now() - pausedAt > LATEST_ORDER.toNanos()) {
-            throw failed("this process stood still for a while; try again");
+        context.checkNotCancelled();
+        if (context.nowNanos() - pausedAtNanos > MAX_DELAY_BEFORE_FAILOVER.toNanos()) {
+            throw failure("this process stood still for a while; try again");
         }
-        Map.Entry<NodeAddress, ReplicationInfo> next = promoted(last);
-        demote(next.getKey());
-        Duration gap = Duration.ofNanos(run.now() - pausedAt);
-        run.tell(next.getKey() + " is the primary; writes were paused for " + gap.toMillis() + " ms");
-        return done(next.getKey(), next.getValue(), last, gap);
+        Map.Entry<NodeAddress, ReplicationInfo> newPrimary = promoteReplica(finalPosition);
+        demoteOldPrimary(newPrimary.getKey());
+        Duration writeGap = Duration.ofNanos(context.nowNanos() - pausedAtNanos);
+        context.reportProgress(
+                newPrimary.getKey() + " is the primary; writes were paused for " + writeGap.toMillis() + " ms");
+        return finish(newPrimary.getKey(), newPrimary.getValue(), finalPosition, writeGap);
     }
 
-    private void holdPings() {
-        String before;
+    private void suspendPings() {
+        String periodSeconds;
         try {
-            before = old.askForMap("CONFIG", "GET", PINGS).getOrDefault(PINGS, "10");
-            setPings(before); // checks the permission
+            periodSeconds = oldPrimary
+                    .executeForMap("CONFIG", "GET", PING_PERIOD_SETTING)
+                    .getOrDefault(PING_PERIOD_SETTING, "10");
+            setPingPeriod(periodSeconds); // checks the permission
         } catch (RedisCommandExecutionException e) {
-            LOG.info("{} may ping its replicas while it hands over: {}", old, e.getMessage());
+            LOG.info("{} may ping its replicas while it hands over: {}", oldPrimary, e.getMessage());
             return;
         }
-        pings = before;
-        undo.remember("CONFIG SET " + PINGS + " " + before + " at " + old, () -> setPings(before));
-        setPings(HARDLY_EVER);
+        originalPingPeriodSeconds = periodSeconds;
+        undo.push(
+                "CONFIG SET " + PING_PERIOD_SETTING + " " + periodSeconds + " at " + oldPrimary,
+                () -> setPingPeriod(periodSeconds));
+        setPingPeriod(SUSPENDED_PING_PERIOD_SECONDS);
     }
 
-    private void setPings(String seconds) {
-        old.ask("CONFIG", "SET", PINGS, seconds);
+    private void setPingPeriod(String seconds) {
+        oldPrimary.execute("CONFIG", "SET", PING_PERIOD_SETTING, seconds);
     }
 
     /** Pauses writes at the old primary, and returns its final position. */
-    private Position pause() {
-        undo.remember("CLIENT UNPAUSE at " + old, () -> old.ask("CLIENT", "UNPAUSE"));
-        old.ask("CLIENT", "PAUSE", Long.toString(PAUSE.toMillis()), "WRITE");
-        ReplicationInfo info = run.replication(group.primary());
+    private Position pauseWrites() {
+        undo.push("CLIENT UNPAUSE at " + oldPrimary, () -> oldPrimary.execute("CLIENT", "UNPAUSE"));
+        oldPrimary.execute("CLIENT", "PAUSE", Long.toString(WRITE_PAUSE.toMillis()), "WRITE");
+        ReplicationInfo info = context.fetchReplicationInfo(group.primary());
         if (info.role() != Role.PRIMARY) {
-            throw failed(old + " is no longer a primary; a failover came first");
+            throw failure(oldPrimary + " is no longer a primary; a failover came first");
         }
         return info.position();
     }
 
-    private static boolean has(@Nullable ReplicationInfo copy, Position last) {
-        return copy != null
-                && copy.position().history().equals(last.history())
-                && copy.position().offset() >= last.offset();
+    private static boolean hasReached(@Nullable ReplicationInfo replica, Position finalPosition) {
+        return replica != null
+                && replica.position().history().equals(finalPosition.history())
+                && replica.position().offset() >= finalPosition.offset();
     }
 
-    private String standing(Map<NodeAddress, ReplicationInfo> answers, Position last) {
-        List<String> each = new ArrayList<>();
+    private String describePositions(Map<NodeAddress, ReplicationInfo> infoByNode, Position finalPosition) {
+        List<String> descriptions = new ArrayList<>();
         for (NodeAddress candidate : decision.candidates()) {
-            ReplicationInfo info = answers.get(candidate);
-            each.add(candidate + " is at "
+            ReplicationInfo info = infoByNode.get(candidate);
+            descriptions.add(candidate + " is at "
                     + (info == null ? "an unknown place" : info.position().brief()));
         }
-        return "the primary is at " + last.brief() + ", " + String.join(", ", each);
+        return "the primary is at " + finalPosition.brief() + ", " + String.join(", ", descriptions);
     }
 
     /** Has the sentinel promote a replica. Returns that replica with its INFO as a primary. */
-    private Map.Entry<NodeAddress, ReplicationInfo> promoted(Position last) {
-        NodePoll poll = new NodePoll(run, decision.candidates());
-        long orderedAt = run.now();
-        CompletableFuture<String> order = sentinel.send("SENTINEL", "FAILOVER", group.name());
+    private Map.Entry<NodeAddress, ReplicationInfo> promoteReplica(Position finalPosition) {
+        ReplicationInfoPoller poll = new ReplicationInfoPoller(context, decision.candidates());
+        long requestedAtNanos = context.nowNanos();
+        CompletableFuture<String> failoverReply = sentinel.send("SENTINEL", "FAILOVER", group.name());
         poll.await(
-                PROMOTION,
-                answers -> successor(answers, last) != null
-                        || order.isCompletedExceptionally()
-                        || (!order.isDone() && run.now() - orderedAt > ORDER_ANSWERED.toNanos()));
-        Map.Entry<NodeAddress, ReplicationInfo> next = successor(poll.answers(), last);
-        if (next != null) {
-            return next;
+                PROMOTION_TIMEOUT,
+                infoByNode -> findPromoted(infoByNode, finalPosition) != null
+                        || failoverReply.isCompletedExceptionally()
+                        || (!failoverReply.isDone()
+                                && context.nowNanos() - requestedAtNanos > SENTINEL_REPLY_TIMEOUT.toNanos()));
+        Map.Entry<NodeAddress, ReplicationInfo> newPrimary = findPromoted(poll.infoByNode(), finalPosition);
+        if (newPrimary != null) {
+            return newPrimary;
         }
-        RedisException refusal = refusal(order);
-        if (refusal instanceof RedisCommandExecutionException) {
-            throw failed(String.valueOf(refusal.getMessage()));
+        RedisException error = failureOf(failoverReply);
+        if (error instanceof RedisCommandExecutionException) {
+            throw failure(String.valueOf(error.getMessage()));
         }
-        String why = refusal != null
-                ? String.valueOf(refusal.getMessage())
-                : order.isDone()
-                        ? "no replica became primary within " + PROMOTION.toSeconds() + " s after " + sentinel
+        String reason = error != null
+                ? String.valueOf(error.getMessage())
+                : failoverReply.isDone()
+                        ? "no replica became primary within " + PROMOTION_TIMEOUT.toSeconds() + " s after " + sentinel
                                 + " had agreed to promote one"
-                        : sentinel + " did not answer SENTINEL FAILOVER within " + ORDER_ANSWERED.toMillis() + " ms";
-        checkNobodyIsNamed(why);
-        callOff();
-        takeBack(poll, last);
-        throw failed(why + ". The order was called off (SENTINEL RESET " + group.name()
+                        : sentinel + " did not answer SENTINEL FAILOVER within " + SENTINEL_REPLY_TIMEOUT.toMillis()
+                                + " ms";
+        checkNoSentinelSwitched(reason);
+        cancelFailover();
+        revertLatePromotion(poll, finalPosition);
+        throw failure(reason + ". The order was called off (SENTINEL RESET " + group.name()
                 + ", after which that sentinel needs some seconds to find the others again); see the sentinels' logs");
     }
 
-    private static Map.@Nullable Entry<NodeAddress, ReplicationInfo> successor(
-            Map<NodeAddress, ReplicationInfo> answers, Position last) {
-        for (Map.Entry<NodeAddress, ReplicationInfo> each : answers.entrySet()) {
-            boolean continues = last.history().equals(each.getValue().parentHistory());
-            if (each.getValue().role() == Role.PRIMARY && continues) {
-                return Map.entry(each.getKey(), each.getValue());
+    private static Map.@Nullable Entry<NodeAddress, ReplicationInfo> findPromoted(
+            Map<NodeAddress, ReplicationInfo> infoByNode, Position finalPosition) {
+        for (Map.Entry<NodeAddress, ReplicationInfo> entry : infoByNode.entrySet()) {
+            boolean continues = finalPosition.history().equals(entry.getValue().parentHistory());
+            if (entry.getValue().role() == Role.PRIMARY && continues) {
+                return Map.entry(entry.getKey(), entry.getValue());
             }
         }
         return null;
     }
 
-    private @Nullable RedisException refusal(CompletableFuture<String> order) {
-        return order.isCompletedExceptionally()
-                ? sentinel.explained(order.handle((reply, why) -> why).join(), "SENTINEL", "FAILOVER")
+    private @Nullable RedisException failureOf(CompletableFuture<String> failoverReply) {
+        return failoverReply.isCompletedExceptionally()
+                ? sentinel.translateFailure(
+                        failoverReply.handle((reply, reason) -> reason).join(), "SENTINEL", "FAILOVER")
                 : null;
     }
 
-    /** A sentinel may see a promotion that this process cannot see. Then it is too late to call it off. */
-    private void checkNobodyIsNamed(String why) {
-        Map<AdminConnection, CompletableFuture<NodeAddress>> named = new LinkedHashMap<>();
-        for (NodeAddress address : run.sentinels()) {
-            AdminConnection each = run.sentinel(address);
-            named.put(each, SentinelState.named(each, group.name()).thenApply(run::reached));
+    /** A sentinel may see a promotion that this process cannot see. Then it is too late to cancel. */
+    private void checkNoSentinelSwitched(String reason) {
+        Map<AdminConnection, CompletableFuture<NodeAddress>> primaryBySentinel = new LinkedHashMap<>();
+        for (NodeAddress address : context.sentinels()) {
+            AdminConnection connection = context.sentinel(address);
+            primaryBySentinel.put(
+                    connection,
+                    SentinelState.fetchPrimaryAddress(connection, group.name()).thenApply(context::toReachableAddress));
         }
-        run.await(
-                run.watcher().deployment().connectTimeout(),
-                () -> named.values().stream().allMatch(CompletableFuture::isDone));
-        named.forEach((each, answer) -> {
-            NodeAddress primary =
-                    answer.isDone() && !answer.isCompletedExceptionally() ? answer.join() : group.primary();
+        context.await(
+                context.watcher().deployment().connectTimeout(),
+                () -> primaryBySentinel.values().stream().allMatch(CompletableFuture::isDone));
+        primaryBySentinel.forEach((connection, reply) -> {
+            NodeAddress primary = reply.isDone() && !reply.isCompletedExceptionally() ? reply.join() : group.primary();
             if (!primary.equals(group.primary())) {
-                throw unfinished(why + ", but " + each + " names " + primary + " as the primary");
+                throw abortKeepingWritesPaused(
+                        reason + ", but " + connection + " names " + primary + " as the primary");
             }
         });
     }
 
-    /** If the old primary took writes now, they would be lost: they stay held back. */
-    private SwitchoverException unfinished(String why) {
-        undo.forgetLast();
+    /** Drops the CLIENT UNPAUSE undo step, because any write that the old primary accepted now would be lost. */
+    private SwitchoverException abortKeepingWritesPaused(String reason) {
+        undo.discardLast();
         return new SwitchoverException(
                 true,
-                "The switchover was left unfinished: " + why + ". Writes stay held back at " + old + " for up to "
-                        + PAUSE.toSeconds() + " s, within which the sentinels make it a replica");
+                "The switchover was left unfinished: " + reason + ". Writes stay held back at " + oldPrimary
+                        + " for up to " + WRITE_PAUSE.toSeconds() + " s, within which the sentinels make it a replica");
     }
 
-    private void callOff() {
+    private void cancelFailover() {
         CompletableFuture<String> reset = sentinel.send("SENTINEL", "RESET", group.name());
-        run.await(ORDER_ANSWERED, reset::isDone);
+        context.await(SENTINEL_REPLY_TIMEOUT, reset::isDone);
     }
 
     /** Makes a replica that was promoted meanwhile follow the old primary again. It has no writes, since no client was sent there. */
-    private void takeBack(NodePoll poll, Position last) {
-        if (poll.await(LAST_LOOK, answers -> successor(answers, last) != null)) {
-            NodeAddress stray =
-                    Objects.requireNonNull(successor(poll.answers(), last)).getKey();
-            NodeAddress leader = group.announced(group.primary());
-            run.insist(DEMOTION, () -> follow(run.dataNode(stray), leader));
+    private void revertLatePromotion(ReplicationInfoPoller poll, Position finalPosition) {
+        if (poll.await(LATE_PROMOTION_WAIT, infoByNode -> findPromoted(infoByNode, finalPosition) != null)) {
+            NodeAddress promoted = Objects.requireNonNull(findPromoted(poll.infoByNode(), finalPosition))
+                    .getKey();
+            NodeAddress primaryAddress = group.announcedAddress(group.primary());
+            context.retry(DEMOTION_TIMEOUT, () -> makeReplicaOf(context.dataNode(promoted), primaryAddress));
         }
     }
 
-    private static void follow(AdminConnection node, NodeAddress leader) {
-        node.ask("REPLICAOF", leader.host(), Integer.toString(leader.port()));
+    private static void makeReplicaOf(AdminConnection node, NodeAddress primaryAddress) {
+        node.execute("REPLICAOF", primaryAddress.host(), Integer.toString(primaryAddress.port()));
     }
 
-    private void demote(NodeAddress next) {
-        NodeAddress announced = group.announced(next);
-        RedisException failure = run.insist(DEMOTION, () -> follow(old, announced));
+    private void demoteOldPrimary(NodeAddress newPrimary) {
+        NodeAddress announced = group.announcedAddress(newPrimary);
+        RedisException failure = context.retry(DEMOTION_TIMEOUT, () -> makeReplicaOf(oldPrimary, announced));
         if (failure != null) {
-            throw unfinished(
-                    next + " is the primary, but the old one could not be made its replica: " + failure.getMessage());
+            throw abortKeepingWritesPaused(newPrimary
+                    + " is the primary, but the old one could not be made its replica: " + failure.getMessage());
         }
-        undo.forgetLast();
-        failure = run.insist(DEMOTION, () -> old.ask("CLIENT", "UNPAUSE"));
+        // The CLIENT UNPAUSE undo step is no longer needed.
+        undo.discardLast();
+        failure = context.retry(DEMOTION_TIMEOUT, () -> oldPrimary.execute("CLIENT", "UNPAUSE"));
         if (failure != null) {
-            remarks.add("Writers that had begun to wait at the old primary wait there for up to " + PAUSE.toSeconds()
-                    + " s before they are turned away: " + failure.getMessage());
+            remarks.add("Writers that had begun to wait at the old primary wait there for up to "
+                    + WRITE_PAUSE.toSeconds() + " s before they are turned away: " + failure.getMessage());
         }
-        String before = pings;
-        if (before != null) {
-            run.insist(DEMOTION, () -> setPings(before)); // before its file is written
+        String periodSeconds = originalPingPeriodSeconds;
+        if (periodSeconds != null) {
+            context.retry(DEMOTION_TIMEOUT, () -> setPingPeriod(periodSeconds)); // before CONFIG REWRITE
         }
     }
 
-    private Switchover done(NodeAddress to, ReplicationInfo info, Position last, Duration gap) {
-        rewrite();
-        Position cut = new Position(last.history(), info.parentCut());
-        if (cut.offset() < last.offset()) {
+    private Switchover finish(NodeAddress to, ReplicationInfo info, Position finalPosition, Duration writeGap) {
+        rewriteConfig();
+        Position forkPosition = new Position(finalPosition.history(), info.parentCut());
+        if (forkPosition.offset() < finalPosition.offset()) {
             throw new SwitchoverException(
                     true,
                     "The switchover lost writes: " + to + " is the primary, and its history left the old one at "
-                            + cut.brief() + ", but writes were acknowledged up to " + last.brief()
+                            + forkPosition.brief() + ", but writes were acknowledged up to " + finalPosition.brief()
                             + ". It must have restarted with less data after it was checked");
         }
         if (decision.target() != null && !decision.target().equals(to)) {
             remarks.add("The sentinels chose " + to + " instead of " + decision.target() + "; it had all data as well");
         }
         return new Switchover(
-                group.name(), group.primary(), to, gap, cut, info.position().history(), remarks);
+                group.name(),
+                group.primary(),
+                to,
+                writeGap,
+                forkPosition,
+                info.position().history(),
+                remarks);
     }
 
-    /** Keeps the old primary a replica over a restart. Without that it starts as a primary that no sentinel names, as after a death. */
-    private void rewrite() {
+    /** Keeps the old primary a replica across a restart. Otherwise it would start as a primary that no sentinel names. */
+    private void rewriteConfig() {
         try {
-            RewriteRisk.at(old)
+            RewriteRisk.assess(oldPrimary)
                     .ifPresentOrElse(
-                            risk -> run.warn("The file of " + group.primary()
+                            risk -> context.warn("The file of " + group.primary()
                                     + " was left as it is, since after CONFIG REWRITE " + risk
                                     + ". Before you restart it, have its replicaof name the new primary. Else it starts as a primary,"
                                     + " until the sentinels demote it and have it rewrite its file"),
-                            () -> old.ask("CONFIG", "REWRITE"));
+                            () -> oldPrimary.execute("CONFIG", "REWRITE"));
         } catch (RedisException e) {
-            LOG.info("The configuration file of {} still says that it is a primary: {}", old, e.getMessage());
+            LOG.info("The configuration file of {} still says that it is a primary: {}", oldPrimary, e.getMessage());
         }
     }
 
-    private static RedisException failed(String why) {
-        return new RedisException(why);
+    private static RedisException failure(String reason) {
+        return new RedisException(reason);
     }
 }

@@ -13,15 +13,14 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one sentinel knows of a primary and its replicas, as far as a switchover depends on it. Immutable.
+ * One sentinel's view of a primary and its replicas, read before a planned change of primary. Immutable.
  *
- * @param id its own id, or its address if it reports none
- * @param announced the primary that it names, at the address by which servers reach it
- * @param primary the same as this process reaches it
- * @param flags its opinion of the primary: only {@code master} if all is well
- * @param others how many other sentinels it knows
+ * @param id its ID, or its address if it reports none
+ * @param announced the primary's address as the sentinel reports it
+ * @param primary that address, translated to the one that this process reaches
+ * @param flags the primary's flags: only {@code master} if it is healthy
  * @param tilt whether it is in TILT mode, in which it takes no action
- * @param noQuorum why it could not get a failover agreed to now; null if it could
+ * @param quorumError the error of SENTINEL CKQUORUM; null if a failover could be authorized
  */
 record SentinelState(
         NodeAddress address,
@@ -29,9 +28,9 @@ record SentinelState(
         NodeAddress announced,
         NodeAddress primary,
         Set<String> flags,
-        int others,
+        int otherSentinelCount,
         boolean tilt,
-        @Nullable String noQuorum,
+        @Nullable String quorumError,
         List<Replica> replicas) {
 
     /**
@@ -43,7 +42,7 @@ record SentinelState(
      * @param priority as the replica last reported it to the sentinel; 0: never to be promoted
      */
     record Replica(NodeAddress announced, NodeAddress address, Set<String> flags, int priority) {
-        boolean isWell() {
+        boolean isHealthy() {
             return flags.equals(Set.of("slave"));
         }
     }
@@ -53,63 +52,66 @@ record SentinelState(
         replicas = List.copyOf(replicas);
     }
 
-    static SentinelState ask(
-            NodeAddress address, AdminConnection sentinel, String name, UnaryOperator<NodeAddress> translation) {
-        Map<String, String> primary = sentinel.askForMap("SENTINEL", "MASTER", name);
-        NodeAddress named = address(sentinel.askForList("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name));
+    static SentinelState fetch(
+            NodeAddress address, AdminConnection sentinel, String masterName, UnaryOperator<NodeAddress> translation) {
+        Map<String, String> primary = sentinel.executeForMap("SENTINEL", "MASTER", masterName);
+        NodeAddress announcedPrimary =
+                parseAddress(sentinel.executeForList("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName));
         return new SentinelState(
                 address,
-                orElse(sentinel, address.toString(), "SENTINEL", "MYID"),
-                named,
-                translation.apply(named),
-                flags(primary),
+                executeOrDefault(sentinel, address.toString(), "SENTINEL", "MYID"),
+                announcedPrimary,
+                translation.apply(announcedPrimary),
+                parseFlags(primary),
                 Integer.parseInt(primary.getOrDefault("num-other-sentinels", "0")),
-                "1".equals(new InfoText(orElse(sentinel, "", "INFO", "sentinel")).field("sentinel_tilt")),
-                noQuorum(sentinel, name),
-                replicas(sentinel, name, translation));
+                "1".equals(new InfoText(executeOrDefault(sentinel, "", "INFO", "sentinel")).field("sentinel_tilt")),
+                checkQuorum(sentinel, masterName),
+                fetchReplicas(sentinel, masterName, translation));
     }
 
     /** The primary that a sentinel names now, at the address by which servers reach it. */
-    static CompletableFuture<NodeAddress> named(AdminConnection sentinel, String name) {
-        return sentinel.sendForList("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name).thenApply(SentinelState::address);
+    static CompletableFuture<NodeAddress> fetchPrimaryAddress(AdminConnection sentinel, String masterName) {
+        return sentinel.sendForList("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName)
+                .thenApply(SentinelState::parseAddress);
     }
 
-    private static NodeAddress address(List<String> words) {
-        return new NodeAddress(words.get(0), Integer.parseInt(words.get(1)));
+    private static NodeAddress parseAddress(List<String> hostAndPort) {
+        return new NodeAddress(hostAndPort.get(0), Integer.parseInt(hostAndPort.get(1)));
     }
 
-    static List<Replica> replicas(AdminConnection sentinel, String name, UnaryOperator<NodeAddress> translation) {
+    static List<Replica> fetchReplicas(
+            AdminConnection sentinel, String masterName, UnaryOperator<NodeAddress> translation) {
         List<Replica> replicas = new ArrayList<>();
-        for (Map<String, String> replica : sentinel.askForMaps("SENTINEL", "REPLICAS", name)) {
+        for (Map<String, String> replica : sentinel.executeForMaps("SENTINEL", "REPLICAS", masterName)) {
             NodeAddress announced = new NodeAddress(
                     replica.getOrDefault("ip", "?"), Integer.parseInt(replica.getOrDefault("port", "6379")));
             replicas.add(new Replica(
                     announced,
                     translation.apply(announced),
-                    flags(replica),
+                    parseFlags(replica),
                     Integer.parseInt(replica.getOrDefault("slave-priority", "100"))));
         }
         return replicas;
     }
 
-    private static Set<String> flags(Map<String, String> entry) {
+    private static Set<String> parseFlags(Map<String, String> entry) {
         return Set.of(entry.getOrDefault("flags", "").split(",", -1));
     }
 
-    private static @Nullable String noQuorum(AdminConnection sentinel, String name) {
+    private static @Nullable String checkQuorum(AdminConnection sentinel, String masterName) {
         try {
-            sentinel.ask("SENTINEL", "CKQUORUM", name);
+            sentinel.execute("SENTINEL", "CKQUORUM", masterName);
             return null;
         } catch (RedisCommandExecutionException e) {
             return String.valueOf(e.getMessage());
         }
     }
 
-    private static String orElse(AdminConnection sentinel, String otherwise, String... words) {
+    private static String executeOrDefault(AdminConnection sentinel, String defaultValue, String... command) {
         try {
-            return sentinel.ask(words);
+            return sentinel.execute(command);
         } catch (RedisCommandExecutionException e) {
-            return otherwise; // an old release, or a missing permission; the answer is optional
+            return defaultValue; // an old release, or a missing permission; the answer is optional
         }
     }
 }

@@ -30,185 +30,193 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The switchover of a Sentinel group, except for the part in which no node takes writes: that is {@link Handover}. */
+/**
+ * Performs a switchover (a planned change of primary, without data loss) of a Sentinel group. {@link Handover} does the part in which
+ * writes are paused.
+ */
 final class SentinelSwitchover {
-    /* In order:
+    /* Steps:
+     * 1. Take a snapshot of the group, and refuse unless it is healthy (SwitchoverDecision).
+     * 2. Check that this user has all permissions needed later, that all nodes could log in at the new primary, that no other switchover is
+     * running, and that applications could work there (SuccessorCheck).
+     * 3. If a target was requested, set replica priorities, and wait until every sentinel has seen them.
+     * 4. Run the Handover.
+     * 5. Restore the priorities, and wait until all servers know the new primary.
      *
-     *   1. Look, and refuse if anything is not as it should be (SwitchoverDecision).
-     *   2. Check that this user has every permission that is needed later, that all nodes could follow the new primary (FollowTrial),
-     *      that no other switchover runs, and that applications could go on there (SuccessorCheck).
-     *   3. For a given target: set priorities, and wait until every sentinel has seen them.
-     *   4. Handover.
-     *   5. Put the priorities back, and wait until all servers have noticed.
-     *
-     * However the switchover ends, changed settings are restored. If a node turns out afterwards to be unable to follow, a second
-     * switchover goes back, where that loses nothing (SwitchoverReversal). */
+     * Changed settings are restored whatever the outcome. If a node then cannot replicate from the new primary, a second switchover (the
+     * "reversal") goes back, provided that this loses nothing. */
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelSwitchover.class);
 
-    private static final Duration LOOK = Duration.ofMillis(300);
+    private static final Duration QUERY_RETRY_TIMEOUT = Duration.ofMillis(300);
     /** Sentinels ping every second, and so notice that a server is back. */
-    private static final Duration NOTICED = Duration.ofSeconds(3);
+    private static final Duration STABLE_SNAPSHOT_TIMEOUT = Duration.ofSeconds(3);
     /** Sentinels ask replicas every 10 s. */
-    private static final Duration PRIORITIES_SEEN = Duration.ofSeconds(15);
+    private static final Duration PRIORITY_PROPAGATION_TIMEOUT = Duration.ofSeconds(15);
     /** The leader sees the promotion within a second, the others hear of it within two more; a busy machine takes longer. */
-    private static final Duration SETTLED = Duration.ofSeconds(15);
+    private static final Duration CONVERGENCE_TIMEOUT = Duration.ofSeconds(15);
 
-    /** The time for shut-out nodes to catch up, and for the sentinels to end one failover before the next. */
-    private static final Duration CALM = Duration.ofSeconds(40);
+    /** The time for disconnected nodes to catch up, and for the sentinels to finish one failover before the next. */
+    private static final Duration REVERSAL_TIMEOUT = Duration.ofSeconds(40);
 
-    private static final Duration ALONE = Duration.ofMillis(300);
-    /** No primary has this name, for a blank cannot be part of one. It is looked up only after the user's rights. */
-    private static final String NOBODY = "no such name";
+    private static final Duration OTHER_SWITCHOVER_WAIT = Duration.ofMillis(300);
+    /** For testing permissions, which Sentinel checks before it looks up the name. No master name can contain a space. */
+    private static final String INVALID_MASTER_NAME = "no such name";
 
-    private final SwitchoverRun run;
-    private final String name;
-    /** During a reversal: the former primary, through which other nodes follow the present one. */
-    private final @Nullable NodeAddress between;
+    private final SwitchoverContext context;
+    private final String masterName;
+    /** Null except in a reversal. Then it is the former primary, through which other nodes replicate from the current one. */
+    private final @Nullable NodeAddress reversalTarget;
 
-    private final Undo undo;
+    private final UndoLog undo;
     private final List<String> remarks = new ArrayList<>();
 
-    SentinelSwitchover(SwitchoverRun run) {
-        this(run, null);
+    SentinelSwitchover(SwitchoverContext context) {
+        this(context, null);
     }
 
-    private SentinelSwitchover(SwitchoverRun run, @Nullable NodeAddress between) {
-        this.run = run;
-        this.between = between;
-        this.name = Objects.requireNonNull(run.watcher().deployment().primaryName());
-        this.undo = new Undo(run);
+    private SentinelSwitchover(SwitchoverContext context, @Nullable NodeAddress reversalTarget) {
+        this.context = context;
+        this.reversalTarget = reversalTarget;
+        this.masterName = Objects.requireNonNull(context.watcher().deployment().primaryName());
+        this.undo = new UndoLog(context);
     }
 
-    Switchover run(@Nullable NodeAddress wanted) {
+    Switchover run(@Nullable NodeAddress requestedTarget) {
         try {
-            run.tell("Looking at " + name + " ...");
-            GroupState group = lookUntilNoticed();
-            SwitchoverDecision decision = SwitchoverDecision.of(group, wanted);
-            checkRights(group, decision);
+            context.reportProgress("Looking at " + masterName + " ...");
+            SentinelGroupSnapshot group = awaitStableSnapshot();
+            SwitchoverDecision decision = SwitchoverDecision.of(group, requestedTarget);
+            checkPermissions(group, decision);
             checkLogins(group, decision);
-            checkAlone(group);
-            if (between == null) {
-                new SuccessorCheck(run)
+            checkNoOtherSwitchover(group);
+            if (reversalTarget == null) {
+                new SuccessorCheck(context)
                         .check(
                                 group.primary(),
                                 decision.successors(),
-                                group.connected().size() - 1);
-                group.sentinels().forEach(sentinel -> tellOfWeaknesses(run.sentinel(sentinel.address())));
-                tellOfRewrites(group);
+                                group.connectedNodes().size() - 1);
+                group.sentinels().forEach(sentinel -> reportSentinelProblems(context.sentinel(sentinel.address())));
+                warnOfRewriteRisks(group);
             }
-            prefer(decision);
-            Switchover done = new Handover(run, group, decision, undo).run();
-            remarks.addAll(done.remarks());
-            putBack(decision);
-            settle(group, done);
-            return new Switchover(name, done.from(), done.to(), done.writeGap(), done.cut(), done.history(), remarks);
+            prioritizeTarget(decision);
+            Switchover result = new Handover(context, group, decision, undo).run();
+            remarks.addAll(result.remarks());
+            restoreSettings(decision);
+            awaitConvergence(group, result);
+            return new Switchover(
+                    masterName, result.from(), result.to(), result.writeGap(), result.cut(), result.history(), remarks);
         } catch (RedisException e) {
-            throw undone(e);
+            throw rollBack(e);
         } catch (RuntimeException e) {
-            undo.all();
+            undo.undoAll();
             throw e;
         }
     }
 
     /** Restores what was changed, and returns the exception that reports the outcome. */
-    private SwitchoverException undone(RedisException failure) {
-        List<String> left = undo.all();
-        String what = failure instanceof SwitchoverException
+    private SwitchoverException rollBack(RedisException failure) {
+        List<String> manualSteps = undo.undoAll();
+        String message = failure instanceof SwitchoverException
                 ? String.valueOf(failure.getMessage())
                 : "The switchover failed: " + failure.getMessage();
-        if (!left.isEmpty()) {
-            return new SwitchoverException(true, what + ". To be put back by hand: " + String.join("; ", left));
+        if (!manualSteps.isEmpty()) {
+            return new SwitchoverException(
+                    true, message + ". To be put back by hand: " + String.join("; ", manualSteps));
         }
         return failure instanceof SwitchoverException known
                 ? known
-                : new SwitchoverException(false, what + ". All is as it was before");
+                : new SwitchoverException(false, message + ". All is as it was before");
     }
 
-    /** Looks again for a while if a sentinel marks an answering replica as down (it may just be back), or a live replica is silent. */
-    private GroupState lookUntilNoticed() {
-        long until = run.now() + NOTICED.toNanos();
-        GroupState group = look();
-        while (group.isUnsettled() && run.now() - until < 0) {
-            run.pause();
-            group = look();
+    /** Retries for a while if a sentinel flags a reachable replica as down (it may just be back), or an in-sync replica is unreachable. */
+    private SentinelGroupSnapshot awaitStableSnapshot() {
+        long deadlineNanos = context.nowNanos() + STABLE_SNAPSHOT_TIMEOUT.toNanos();
+        SentinelGroupSnapshot group = takeSnapshot();
+        while (group.mayImproveOnRetry() && context.nowNanos() - deadlineNanos < 0) {
+            context.pause();
+            group = takeSnapshot();
         }
         return group;
     }
 
-    private GroupState look() {
-        Map<NodeAddress, ReplicationInfo> answers = new HashMap<>();
-        Map<NodeAddress, RedisException> silent = new HashMap<>();
+    private SentinelGroupSnapshot takeSnapshot() {
+        Map<NodeAddress, ReplicationInfo> infoByNode = new HashMap<>();
+        Map<NodeAddress, RedisException> failures = new HashMap<>();
         List<SentinelState> sentinels = new ArrayList<>();
         Set<NodeAddress> nodes = new HashSet<>();
-        for (SentinelView known : run.watcher().sentinels()) {
-            look(known.address(), silent, () -> {
-                SentinelState state = ask(known.address());
+        for (SentinelView view : context.watcher().sentinels()) {
+            queryOrRecordFailure(view.address(), failures, () -> {
+                SentinelState state = fetchState(view.address());
                 sentinels.add(state);
                 state.replicas().forEach(replica -> nodes.add(replica.address()));
             });
         }
-        Node primary = run.watcher().current().shards().get(0).primary();
+        Node primary = context.watcher().current().shards().get(0).primary();
         if (primary == null) {
-            throw SwitchoverErrors.refused(name + " has no primary now; try again when it has one");
+            throw SwitchoverErrors.refused(masterName + " has no primary now; try again when it has one");
         }
         nodes.add(primary.address());
-        nodes.forEach(node -> look(node, silent, () -> answers.put(node, run.replication(node))));
-        callByOneName(primary.address(), answers);
-        if (between != null) {
-            UnaryOperator<NodeAddress> through = address -> address.equals(between) ? primary.address() : address;
-            answers.replaceAll((node, info) ->
-                    info.role() == Role.REPLICA ? ReplicationAddresses.translated(info, through) : info);
+        nodes.forEach(node ->
+                queryOrRecordFailure(node, failures, () -> infoByNode.put(node, context.fetchReplicationInfo(node))));
+        normalizePrimaryAddress(primary.address(), infoByNode);
+        if (reversalTarget != null) {
+            UnaryOperator<NodeAddress> skipIntermediate =
+                    address -> address.equals(reversalTarget) ? primary.address() : address;
+            infoByNode.replaceAll((node, info) -> info.role() == Role.REPLICA
+                    ? ReplicationAddresses.withTranslatedAddresses(info, skipIntermediate)
+                    : info);
         }
         Map<NodeAddress, String> reasons = new HashMap<>();
-        silent.forEach((server, failure) -> reasons.put(server, String.valueOf(failure.getMessage())));
-        silent.values().removeIf(RedisCommandExecutionException.class::isInstance);
-        RedisCli cli = RedisCli.of(run.watcher().deployment());
-        return new GroupState(name, primary.address(), answers, reasons, silent.keySet(), sentinels, cli);
+        failures.forEach((server, failure) -> reasons.put(server, String.valueOf(failure.getMessage())));
+        failures.values().removeIf(RedisCommandExecutionException.class::isInstance);
+        RedisCli cli = RedisCli.of(context.watcher().deployment());
+        return new SentinelGroupSnapshot(
+                masterName, primary.address(), infoByNode, reasons, failures.keySet(), sentinels, cli);
     }
 
     /**
      * Replicas may follow their primary by a host name while the sentinels report its IP address. If the primary does not list such a
      * replica, the run id at that host name decides.
      */
-    private void callByOneName(NodeAddress primary, Map<NodeAddress, ReplicationInfo> answers) {
-        ReplicationInfo leads = answers.get(primary);
-        Set<NodeAddress> others = new HashSet<>();
-        answers.forEach((node, info) -> {
-            boolean clear = info.primary() == null
-                    || answers.containsKey(info.primary())
-                    || (leads != null && ReplicaCheck.isOf(primary, leads, node, info));
-            if (!clear) {
-                others.add(info.primary());
+    private void normalizePrimaryAddress(NodeAddress primary, Map<NodeAddress, ReplicationInfo> infoByNode) {
+        ReplicationInfo primaryInfo = infoByNode.get(primary);
+        Set<NodeAddress> aliases = new HashSet<>();
+        infoByNode.forEach((node, info) -> {
+            boolean resolved = info.primary() == null
+                    || infoByNode.containsKey(info.primary())
+                    || (primaryInfo != null && ReplicaCheck.isReplicaOf(primary, primaryInfo, node, info));
+            if (!resolved) {
+                aliases.add(info.primary());
             }
         });
-        others.removeIf(other -> !run.isSame(other, primary));
-        answers.replaceAll((node, info) ->
-                ReplicationAddresses.translated(info, address -> others.contains(address) ? primary : address));
+        aliases.removeIf(other -> !context.isSameServer(other, primary));
+        infoByNode.replaceAll((node, info) -> ReplicationAddresses.withTranslatedAddresses(
+                info, address -> aliases.contains(address) ? primary : address));
     }
 
     /** Tries again for a moment: sentinels cut the connections of those that they have just reconfigured. */
-    private void look(NodeAddress server, Map<NodeAddress, RedisException> silent, Runnable question) {
-        RedisException failure = run.insist(LOOK, question);
+    private void queryOrRecordFailure(NodeAddress server, Map<NodeAddress, RedisException> failures, Runnable query) {
+        RedisException failure = context.retry(QUERY_RETRY_TIMEOUT, query);
         if (failure != null) {
-            silent.put(server, failure);
+            failures.put(server, failure);
         }
     }
 
     /** Queues the commands that will be needed, and discards them: the server reports a missing permission when it queues one. */
-    private void checkRights(GroupState group, SwitchoverDecision decision) {
-        AdminConnection primary = run.dataNode(group.primary());
-        primary.ask("MULTI");
+    private void checkPermissions(SentinelGroupSnapshot group, SwitchoverDecision decision) {
+        AdminConnection primary = context.dataNode(group.primary());
+        primary.execute("MULTI");
         try {
-            primary.ask("CLIENT", "PAUSE", "1", "WRITE");
-            primary.ask("CLIENT", "UNPAUSE");
-            primary.ask("REPLICAOF", "NO", "ONE");
+            primary.execute("CLIENT", "PAUSE", "1", "WRITE");
+            primary.execute("CLIENT", "UNPAUSE");
+            primary.execute("REPLICAOF", "NO", "ONE");
         } finally {
-            primary.ask("DISCARD");
+            primary.execute("DISCARD");
         }
-        for (String order : new String[] {"FAILOVER", "RESET"}) {
+        for (String subcommand : new String[] {"FAILOVER", "RESET"}) {
             try {
-                run.sentinel(decision.sentinel()).ask("SENTINEL", order, NOBODY);
+                context.sentinel(decision.sentinel()).execute("SENTINEL", subcommand, INVALID_MASTER_NAME);
             } catch (RedisCommandExecutionException e) {
                 if (!String.valueOf(e.getMessage()).contains("No such master")) {
                     throw e;
@@ -221,44 +229,50 @@ final class SentinelSwitchover {
      * The present primary uses its login only as a replica, when its successor already takes writes. That is too late to find a wrong
      * login. So the switchover demands the permission to read the logins, where it can be granted.
      */
-    private void checkLogins(GroupState group, SwitchoverDecision decision) {
-        FollowTrial trial = new FollowTrial(run.connections());
-        String hidden = trial.check(group.primary(), decision.successors(), group.connected());
-        if (hidden != null && !trial.forbidden().isEmpty()) {
-            Deployment deployment = run.watcher().deployment();
+    private void checkLogins(SentinelGroupSnapshot group, SwitchoverDecision decision) {
+        ReplicationLoginCheck loginCheck = new ReplicationLoginCheck(context.connections());
+        String uncheckedReason = loginCheck.check(group.primary(), decision.successors(), group.connectedNodes());
+        if (uncheckedReason != null && !loginCheck.nodesDenyingConfigGet().isEmpty()) {
+            Deployment deployment = context.watcher().deployment();
             throw SwitchoverErrors.refused(
-                    "it is not known whether all nodes could log in at the next primary, since " + hidden
+                    "it is not known whether all nodes could log in at the next primary, since " + uncheckedReason
                             + ". To grant the permission, run these lines as a user who may change users",
-                    trial.forbidden().stream()
+                    loginCheck.nodesDenyingConfigGet().stream()
                             .map(node -> AclCommands.grant(deployment, node, "+config|get"))
                             .toList());
         }
-        if (hidden != null) {
-            run.tell("Whether all nodes can log in at the next primary will only be seen afterwards, since " + hidden);
+        if (uncheckedReason != null) {
+            context.reportProgress(
+                    "Whether all nodes can log in at the next primary will only be seen afterwards, since "
+                            + uncheckedReason);
         }
     }
 
-    /** Neither weakness stops a switchover, which may be the way off a full disk. A failover makes each sentinel write its file anyway. */
-    private void tellOfWeaknesses(AdminConnection sentinel) {
-        String user = SentinelVoteCheck.userWithoutVote(sentinel, run.watcher().deployment());
+    /**
+     * Neither problem stops a switchover, which may be the way to escape a full disk. FLUSHCONFIG is harmless: a failover rewrites the file
+     * anyway.
+     */
+    private void reportSentinelProblems(AdminConnection sentinel) {
+        String user =
+                SentinelVoteCheck.userWithoutVote(sentinel, context.watcher().deployment());
         if (user != null) {
-            run.tell(sentinel + " refuses its vote to the user " + user
+            context.reportProgress(sentinel + " refuses its vote to the user " + user
                     + ", so a failover after a death may never begin. lockstep doctor has the line that fixes it");
         }
-        String refusal = sentinel.refusal("SENTINEL", "FLUSHCONFIG");
-        if (refusal != null && ErrorCode.of(refusal) != ErrorCode.NOPERM) {
-            run.tell(sentinel + " cannot write its configuration file (" + refusal
+        String error = sentinel.executeForError("SENTINEL", "FLUSHCONFIG");
+        if (error != null && ErrorCode.of(error) != ErrorCode.NOPERM) {
+            context.reportProgress(sentinel + " cannot write its configuration file (" + error
                     + "). After a restart it will name the old primary, or not start at all: make the file writable");
         }
     }
 
     /** The sentinels send CONFIG REWRITE to each replica in any failover, so no switchover can spare them. */
-    private void tellOfRewrites(GroupState group) {
-        for (NodeAddress replica : group.connected()) {
+    private void warnOfRewriteRisks(SentinelGroupSnapshot group) {
+        for (NodeAddress replica : group.connectedNodes()) {
             try {
                 if (!replica.equals(group.primary())) {
-                    RewriteRisk.at(run.dataNode(replica))
-                            .ifPresent(risk -> run.warn("As in any failover, the sentinels will have " + replica
+                    RewriteRisk.assess(context.dataNode(replica))
+                            .ifPresent(risk -> context.warn("As in any failover, the sentinels will have " + replica
                                     + " rewrite its file. After that " + risk + ". Check that before you restart it"));
                 }
             } catch (RedisException e) {
@@ -267,75 +281,80 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Two switchovers at once would release each other's writers. One that has ended leaves CLIENT LIST a moment later. */
-    private void checkAlone(GroupState group) {
-        AdminConnection primary = run.dataNode(group.primary());
-        boolean alone = run.await(
-                ALONE,
-                () -> primary.ask("CLIENT", "LIST")
+    /** Concurrent switchovers would lift each other's write pause. One that has ended stays in CLIENT LIST for a moment. */
+    private void checkNoOtherSwitchover(SentinelGroupSnapshot group) {
+        AdminConnection primary = context.dataNode(group.primary());
+        boolean alone = context.await(
+                OTHER_SWITCHOVER_WAIT,
+                () -> primary.execute("CLIENT", "LIST")
                                 .lines()
-                                .filter(client -> client.contains(" name=" + SwitchoverRun.CLIENT_NAME + " "))
+                                .filter(client -> client.contains(" name=" + SwitchoverContext.CLIENT_NAME + " "))
                                 .count()
                         == 1);
         if (!alone) {
             throw SwitchoverErrors.refused(
                     "another switchover is under way: " + group.primary() + " has several connections named "
-                            + SwitchoverRun.CLIENT_NAME + " (CLIENT LIST); wait until it has ended");
+                            + SwitchoverContext.CLIENT_NAME + " (CLIENT LIST); wait until it has ended");
         }
     }
 
     /** Has every sentinel see the target as the best choice. */
-    private void prefer(SwitchoverDecision decision) {
-        run.orStop();
+    private void prioritizeTarget(SwitchoverDecision decision) {
+        context.checkNotCancelled();
         if (decision.target() == null) {
             return;
         }
         Map<NodeAddress, Integer> before = decision.priorities();
-        Map<NodeAddress, Integer> wanted = new TreeMap<>(before);
-        wanted.putAll(decision.changes());
-        decision.changes().forEach((replica, priority) -> {
-            String old = String.valueOf(before.get(replica));
-            undo.remember("CONFIG SET replica-priority " + old + " at " + replica, () -> setPriority(replica, old));
+        Map<NodeAddress, Integer> expectedPriorities = new TreeMap<>(before);
+        expectedPriorities.putAll(decision.priorityChanges());
+        decision.priorityChanges().forEach((replica, priority) -> {
+            String oldPriority = String.valueOf(before.get(replica));
+            undo.push(
+                    "CONFIG SET replica-priority " + oldPriority + " at " + replica,
+                    () -> setPriority(replica, oldPriority));
             setPriority(replica, priority.toString());
-            run.tell("replica-priority of " + replica + " is " + priority + " for the moment, before: " + old);
+            context.reportProgress(
+                    "replica-priority of " + replica + " is " + priority + " for the moment, before: " + oldPriority);
         });
-        run.tell("Waiting until every sentinel has seen the priorities (up to 10 s) ...");
-        boolean seen = run.await(PRIORITIES_SEEN, () -> {
-            run.orStop();
-            return run.sentinels().stream().allMatch(sentinel -> shows(sentinel, decision, wanted));
+        context.reportProgress("Waiting until every sentinel has seen the priorities (up to 10 s) ...");
+        boolean propagated = context.await(PRIORITY_PROPAGATION_TIMEOUT, () -> {
+            context.checkNotCancelled();
+            return context.sentinels().stream()
+                    .allMatch(sentinel -> reportsPriorities(sentinel, decision, expectedPriorities));
         });
-        if (!seen) {
-            throw new RedisException("not every sentinel has seen the replica-priorities " + wanted + " within "
-                    + PRIORITIES_SEEN.toSeconds() + " s");
+        if (!propagated) {
+            throw new RedisException("not every sentinel has seen the replica-priorities " + expectedPriorities
+                    + " within " + PRIORITY_PROPAGATION_TIMEOUT.toSeconds() + " s");
         }
     }
 
-    /** A sentinel that does not answer now is not asked to act either. */
-    private boolean shows(NodeAddress sentinel, SwitchoverDecision decision, Map<NodeAddress, Integer> wanted) {
+    /** An unreachable sentinel is ignored, unless it is the one that will run the failover. */
+    private boolean reportsPriorities(
+            NodeAddress sentinel, SwitchoverDecision decision, Map<NodeAddress, Integer> expectedPriorities) {
         try {
-            Map<NodeAddress, Integer> shown = new HashMap<>();
-            SentinelState.replicas(run.sentinel(sentinel), name, run::reached)
-                    .forEach(replica -> shown.put(replica.address(), replica.priority()));
-            return wanted.entrySet().stream()
-                    .allMatch(each ->
-                            each.getValue().equals(shown.get(run.watcher().known(each.getKey()))));
+            Map<NodeAddress, Integer> reported = new HashMap<>();
+            SentinelState.fetchReplicas(context.sentinel(sentinel), masterName, context::toReachableAddress)
+                    .forEach(replica -> reported.put(replica.address(), replica.priority()));
+            return expectedPriorities.entrySet().stream()
+                    .allMatch(each -> each.getValue()
+                            .equals(reported.get(context.watcher().known(each.getKey()))));
         } catch (RedisException e) {
             return !sentinel.equals(decision.sentinel());
         }
     }
 
     private void setPriority(NodeAddress replica, String priority) {
-        run.dataNode(replica).ask("CONFIG", "SET", "replica-priority", priority);
+        context.dataNode(replica).execute("CONFIG", "SET", "replica-priority", priority);
     }
 
-    /** The sentinels rewrote the files of those that they reconfigured, priorities included. */
-    private void putBack(SwitchoverDecision decision) {
-        remarks.addAll(undo.all().stream()
+    /** Also runs CONFIG REWRITE, because the sentinels have made the replicas persist the temporary priorities. */
+    private void restoreSettings(SwitchoverDecision decision) {
+        remarks.addAll(undo.undoAll().stream()
                 .map(step -> "To be put back by hand: " + step)
                 .toList());
-        for (NodeAddress replica : decision.changes().keySet()) {
+        for (NodeAddress replica : decision.priorityChanges().keySet()) {
             try {
-                run.dataNode(replica).ask("CONFIG", "REWRITE");
+                context.dataNode(replica).execute("CONFIG", "REWRITE");
             } catch (RedisException e) {
                 LOG.info(
                         "The configuration file of {} may have another replica-priority now: {}",
@@ -346,30 +365,30 @@ final class SentinelSwitchover {
     }
 
     /** Waits a limited time until all sentinels and nodes have noticed the new primary. */
-    private void settle(GroupState group, Switchover done) {
-        run.tell("Waiting until every sentinel names it, and the others follow it ...");
-        Set<NodeAddress> copies = new TreeSet<>(group.connected());
-        copies.remove(done.to());
-        Followers followers = new Followers(run, done.to(), copies);
-        List<String> missing = new ArrayList<>();
-        boolean settled = run.await(SETTLED, () -> {
-            missing.clear();
+    private void awaitConvergence(SentinelGroupSnapshot group, Switchover result) {
+        context.reportProgress("Waiting until every sentinel names it, and the others follow it ...");
+        Set<NodeAddress> expectedReplicas = new TreeSet<>(group.connectedNodes());
+        expectedReplicas.remove(result.to());
+        FollowerCheck followers = new FollowerCheck(context, result.to(), expectedReplicas);
+        List<String> pending = new ArrayList<>();
+        boolean converged = context.await(CONVERGENCE_TIMEOUT, () -> {
+            pending.clear();
             for (SentinelState sentinel : group.sentinels()) {
-                if (!names(sentinel.address(), done.to())) {
-                    missing.add("sentinel " + sentinel.address() + " does not name it yet");
+                if (!reportsHealthyPrimary(sentinel.address(), result.to())) {
+                    pending.add("sentinel " + sentinel.address() + " does not name it yet");
                 }
             }
-            missing.addAll(followers.missing());
-            return missing.isEmpty() && run.believes(done.to());
+            pending.addAll(followers.describePending());
+            return pending.isEmpty() && context.isPrimaryInTopology(result.to());
         });
-        if (!settled) {
-            Set<NodeAddress> out = followers.shutOutForGood();
-            if (between == null && !out.isEmpty()) {
-                throw new SwitchoverReversal(run, done.from(), done.to(), out)
-                        .take(() -> back(group, done.from(), followers));
+        if (!converged) {
+            Set<NodeAddress> unableToFollow = followers.awaitNodesUnableToFollow();
+            if (reversalTarget == null && !unableToFollow.isEmpty()) {
+                throw new SwitchoverReversal(context, result.from(), result.to(), unableToFollow)
+                        .tryReverse(() -> switchBack(group, result.from(), followers));
             }
-            remarks.add("After " + SETTLED.toSeconds() + " s some servers have not noticed yet: "
-                    + String.join("; ", missing));
+            remarks.add("After " + CONVERGENCE_TIMEOUT.toSeconds() + " s some servers have not noticed yet: "
+                    + String.join("; ", pending));
         }
     }
 
@@ -377,39 +396,39 @@ final class SentinelSwitchover {
      * Makes the old primary the primary again. Meanwhile the nodes that cannot follow the new primary follow the old one, which receives
      * all its writes. So they are full replicas, and the sentinels see the first failover end.
      */
-    private Switchover back(GroupState group, NodeAddress old, Followers followers) {
-        NodeAddress leader = group.announced(old);
-        Switchover[] done = {null};
-        SwitchoverException[] refusal = {null};
-        run.await(CALM, () -> {
+    private Switchover switchBack(SentinelGroupSnapshot group, NodeAddress oldPrimary, FollowerCheck followers) {
+        NodeAddress oldAddress = group.announcedAddress(oldPrimary);
+        Switchover[] result = {null};
+        SwitchoverException[] error = {null};
+        context.await(REVERSAL_TIMEOUT, () -> {
             followers
-                    .shutOut()
-                    .forEach(node ->
-                            run.dataNode(node).ask("REPLICAOF", leader.host(), Integer.toString(leader.port())));
+                    .nodesUnableToFollow()
+                    .forEach(node -> context.dataNode(node)
+                            .execute("REPLICAOF", oldAddress.host(), Integer.toString(oldAddress.port())));
             try {
-                done[0] = new SentinelSwitchover(run, old).run(old);
+                result[0] = new SentinelSwitchover(context, oldPrimary).run(oldPrimary);
                 return true;
             } catch (SwitchoverException e) {
-                refusal[0] = e;
+                error[0] = e;
                 if (e.changed()) {
                     throw e;
                 }
                 return false;
             }
         });
-        if (done[0] == null) {
-            throw refusal[0];
+        if (result[0] == null) {
+            throw error[0];
         }
-        return done[0];
+        return result[0];
     }
 
-    private SentinelState ask(NodeAddress sentinel) {
-        return SentinelState.ask(sentinel, run.sentinel(sentinel), name, run::reached);
+    private SentinelState fetchState(NodeAddress sentinel) {
+        return SentinelState.fetch(sentinel, context.sentinel(sentinel), masterName, context::toReachableAddress);
     }
 
-    private boolean names(NodeAddress sentinel, NodeAddress primary) {
+    private boolean reportsHealthyPrimary(NodeAddress sentinel, NodeAddress primary) {
         try {
-            SentinelState state = ask(sentinel);
+            SentinelState state = fetchState(sentinel);
             return state.primary().equals(primary) && state.flags().equals(Set.of("master"));
         } catch (RedisException e) {
             return false;

@@ -16,23 +16,23 @@ public final class SentinelVoteCheck {
     public static @Nullable String userWithoutVote(AdminConnection sentinel, Deployment deployment) {
         try {
             return tryVote(sentinel, deployment);
-        } catch (RedisCommandExecutionException notTold) {
+        } catch (RedisCommandExecutionException rejected) {
             return null;
         }
     }
 
     /** The user that sentinels log in with, if it may not request votes; else null. */
     public static @Nullable String tryVote(AdminConnection sentinel, Deployment deployment) {
-        // With a star in the place of a candidate's id, the question casts no vote.
-        String question = "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *";
-        String configured =
-                sentinel.askForMap("SENTINEL", "CONFIG", "GET", "sentinel-user").getOrDefault("sentinel-user", "");
+        // With * in place of a candidate's ID, the request casts no vote.
+        String voteRequest = "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *";
+        String configured = sentinel.executeForMap("SENTINEL", "CONFIG", "GET", "sentinel-user")
+                .getOrDefault("sentinel-user", "");
         String user = configured.isEmpty() ? "default" : configured;
         if (!user.equals(Objects.requireNonNullElse(deployment.sentinelUsername(), "default"))) {
-            String answer = sentinel.ask(("ACL DRYRUN " + user + " " + question).split(" ", -1));
-            return answer.equals("OK") ? null : user;
+            String reply = sentinel.execute(("ACL DRYRUN " + user + " " + voteRequest).split(" ", -1));
+            return reply.equals("OK") ? null : user;
         }
-        String refusal = sentinel.refusal(question.split(" ", -1));
-        return ErrorCode.of(refusal) == ErrorCode.NOPERM ? user : null;
+        String error = sentinel.executeForError(voteRequest.split(" ", -1));
+        return ErrorCode.of(error) == ErrorCode.NOPERM ? user : null;
     }
 }

@@ -5,37 +5,37 @@ import dev.lockstep.topology.internal.decide.ClusterNodes;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
-/** Whether a replica of a Redis Cluster would take over just the slots that its primary has: a pure function of what both say. */
+/** Checks before a Redis Cluster switchover that a replica and its primary agree on which slots the primary owns. */
 final class SlotCheck {
-    /* A promoted replica claims the slots that it believes its primary to own, in a new epoch that no node disputes. A slot whose
-     * arrival it has missed has no owner afterwards. It takes back a slot whose departure it has missed, and the new owner deletes the
-     * keys that were moved there. Changes of slots travel with the bus's pings, which reach a replica within seconds. */
+    /* A promoted replica claims the slots that its own map assigns to its primary, in a new epoch that wins everywhere. A slot that the
+     * primary gained without its knowledge is left without an owner. A slot that the primary gave away is taken back, and the new owner
+     * deletes the migrated keys. Gossip brings slot changes to a replica within seconds. */
 
     private SlotCheck() {}
 
     /**
-     * How the replica's opinion of its primary's slots differs from the primary's own, in words that follow "it"; null if it
-     * does not.
+     * Compares the two nodes' {@code CLUSTER NODES}. Returns the difference as a phrase that follows the replica's address; null if there
+     * is none.
      *
-     * @throws IllegalArgumentException if an answer cannot be understood
+     * @throws IllegalArgumentException if a reply is malformed
      */
     static @Nullable String objection(ClusterNodes primary, ClusterNodes replica) {
-        BitSet own = SlotRange.toSet(primary.myself().slots());
-        BitSet believed = new BitSet();
+        BitSet owned = SlotRange.toSet(primary.myself().slots());
+        BitSet replicaView = new BitSet();
         replica.nodes().stream()
                 .filter(node -> node.id().equals(primary.myself().id()))
-                .forEach(node -> believed.or(SlotRange.toSet(node.slots())));
-        BitSet unheard = (BitSet) own.clone();
-        unheard.andNot(believed);
-        BitSet gone = (BitSet) believed.clone();
-        gone.andNot(own);
-        if (!unheard.isEmpty()) {
-            return "has not heard yet that its primary owns " + count(unheard);
+                .forEach(node -> replicaView.or(SlotRange.toSet(node.slots())));
+        BitSet missingSlots = (BitSet) owned.clone();
+        missingSlots.andNot(replicaView);
+        BitSet staleSlots = (BitSet) replicaView.clone();
+        staleSlots.andNot(owned);
+        if (!missingSlots.isEmpty()) {
+            return "has not heard yet that its primary owns " + describe(missingSlots);
         }
-        return gone.isEmpty() ? null : "has not heard yet that its primary gave up " + count(gone);
+        return staleSlots.isEmpty() ? null : "has not heard yet that its primary gave up " + describe(staleSlots);
     }
 
-    private static String count(BitSet slots) {
+    private static String describe(BitSet slots) {
         int first = slots.nextSetBit(0);
         return slots.cardinality() == 1 ? "slot " + first : slots.cardinality() + " slots, such as " + first;
     }

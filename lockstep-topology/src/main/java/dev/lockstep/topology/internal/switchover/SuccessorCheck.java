@@ -21,148 +21,155 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Compares the primary with each replica that may take over, for differences that applications would notice. */
+/** Compares the primary's users, modules and settings with those of each replica that may succeed it in a planned switchover. */
 final class SuccessorCheck {
-    /* It refuses only what stops applications. Other differences may be the very purpose of the switchover, so it names them. */
+    /* Only differences that would break applications refuse the switchover. Others may be its very purpose, so they are warnings. Suggested
+     * commands that need the operator's judgement are commented out with ShellText.decision. */
 
-    private static final String NEEDED_REPLICAS = "min-replicas-to-write";
+    private static final String MIN_REPLICAS_SETTING = "min-replicas-to-write";
 
     /** A field of CLIENT LIST. No value there has a blank. */
     private static final Pattern USER = Pattern.compile(" user=(\\S+)");
 
-    private final SwitchoverRun run;
+    private final SwitchoverContext context;
     private final RedisCli cli;
     private final List<String> objections = new ArrayList<>();
-    private final List<String> lines = new ArrayList<>();
+    private final List<String> fixCommands = new ArrayList<>();
 
-    private record NodeSetup(NodeAddress address, InfoText info, Equipment equipment, Map<String, String> settings) {}
+    private record NodeSetup(
+            NodeAddress address, InfoText info, Equipment usersAndModules, Map<String, String> settings) {}
 
-    SuccessorCheck(SwitchoverRun run) {
-        this.run = run;
-        this.cli = RedisCli.of(run.watcher().deployment());
+    SuccessorCheck(SwitchoverContext context) {
+        this.context = context;
+        this.cli = RedisCli.of(context.watcher().deployment());
     }
 
     /**
      * Compares as much as this user may see.
      *
-     * @param replicas how many replicas the next primary will have
+     * @param replicaCount how many replicas the next primary will have
      * @throws SwitchoverException if applications could not log in or write at a successor, unless the caller accepts that. Its message
      *     has commands that fix this
      */
-    void check(NodeAddress primary, Collection<NodeAddress> successors, int replicas) {
-        NodeSetup present = ask(primary);
+    void check(NodeAddress primary, Collection<NodeAddress> successors, int replicaCount) {
+        NodeSetup current = fetchSetup(primary);
         for (NodeAddress successor : successors) {
-            NodeSetup next = ask(successor);
-            checkUsers(present, next);
-            checkWrites(present, next, replicas);
-            tellOfOtherDifferences(present, next);
+            NodeSetup candidate = fetchSetup(successor);
+            checkUsers(current, candidate);
+            checkWrites(current, candidate, replicaCount);
+            warnOfOtherDifferences(current, candidate);
         }
-        if (run.acceptsDifferences()) {
-            objections.forEach(run::warn);
+        if (context.acceptsDifferences()) {
+            objections.forEach(context::warn);
         } else if (!objections.isEmpty()) {
             throw SwitchoverErrors.refused(
                     String.join("; ", objections)
                             + ". To go on all the same, add --accept-differences (in Java: acceptDifferences)"
                             + ". These lines fix it until that server restarts, and lockstep doctor has those that last",
-                    lines);
+                    fixCommands);
         }
     }
 
-    private NodeSetup ask(NodeAddress node) {
-        AdminConnection connection = run.dataNode(node);
+    private NodeSetup fetchSetup(NodeAddress node) {
+        AdminConnection connection = context.dataNode(node);
         List<String> users = List.of();
         Map<String, String> settings = new HashMap<>();
         try {
-            users = connection.askForList("ACL", "LIST");
+            users = connection.executeForList("ACL", "LIST");
         } catch (RedisCommandExecutionException e) {
-            run.warn("The users of " + node + " are not compared, since " + e.getMessage());
+            context.warn("The users of " + node + " are not compared, since " + e.getMessage());
         }
         try {
-            Equipment.SETTINGS.forEach(name -> settings.putAll(connection.askForMap("CONFIG", "GET", name)));
+            Equipment.SETTINGS.forEach(name -> settings.putAll(connection.executeForMap("CONFIG", "GET", name)));
         } catch (RedisCommandExecutionException e) {
-            run.warn("The settings of " + node + " are not compared, since " + e.getMessage());
+            context.warn("The settings of " + node + " are not compared, since " + e.getMessage());
         }
-        String info = connection.ask("INFO");
+        String info = connection.execute("INFO");
         return new NodeSetup(node, new InfoText(info), new Equipment(users, info), settings);
     }
 
-    private void checkUsers(NodeSetup present, NodeSetup next) {
-        List<String> lockedOut = present.equipment.usersLockedOutAt(next.equipment);
+    private void checkUsers(NodeSetup current, NodeSetup candidate) {
+        List<String> lockedOut = current.usersAndModules.usersLockedOutAt(candidate.usersAndModules);
         if (lockedOut.isEmpty()) {
             return;
         }
         Set<String> idle = new HashSet<>(lockedOut);
-        String use = "it is connected now";
+        String usageNote = "it is connected now";
         try {
-            idle.removeAll(connectedUsers(present.address));
+            idle.removeAll(connectedUsers(current.address));
         } catch (RedisException e) {
             idle.clear(); // any of them may be connected
-            use = "it is not known whether it is connected now, since " + e.getMessage();
+            usageNote = "it is not known whether it is connected now, since " + e.getMessage();
         }
         for (String user : lockedOut) {
-            String seen = "the user " + user + " could not log in at " + next.address + " as it does at "
-                    + present.address + " (servers do not replicate users)";
+            String message = "the user " + user + " could not log in at " + candidate.address + " as it does at "
+                    + current.address + " (servers do not replicate users)";
             if (idle.contains(user)) {
-                run.warn(seen + ", but it is not connected now. lockstep doctor has the line that copies it");
+                context.warn(message + ", but it is not connected now. lockstep doctor has the line that copies it");
             } else {
-                String copy = present.equipment.copyUser(cli, user, present.address, next.address);
-                boolean quote = present.equipment.usersWithQuotes().contains(user);
-                objections.add(seen + ", and " + use
-                        + (quote
+                String copyCommand = current.usersAndModules.copyUser(cli, user, current.address, candidate.address);
+                boolean hasQuote = current.usersAndModules.usersWithQuotes().contains(user);
+                objections.add(message + ", and " + usageNote
+                        + (hasQuote
                                 ? ". It has a quote: without an aclfile, a server with it does not start after CONFIG REWRITE"
                                 : ""));
-                lines.add(quote ? ShellText.decision(copy) : copy);
+                fixCommands.add(hasQuote ? ShellText.decision(copyCommand) : copyCommand);
             }
         }
     }
 
     /** Asks every shard, since a client of a cluster may connect to a primary only when it needs one of its keys. */
-    private Set<String> connectedUsers(NodeAddress old) {
-        Stream<NodeAddress> primaries = run.watcher().current().shards().stream()
+    private Set<String> connectedUsers(NodeAddress oldPrimary) {
+        Stream<NodeAddress> primaries = context.watcher().current().shards().stream()
                 .flatMap(shard -> Stream.ofNullable(shard.primary()))
                 .map(Node::address);
-        return Stream.concat(Stream.of(old), primaries)
+        return Stream.concat(Stream.of(oldPrimary), primaries)
                 .distinct()
-                .flatMap(node ->
-                        USER.matcher(run.dataNode(node).ask("CLIENT", "LIST")).results())
-                .map(found -> found.group(1))
+                .flatMap(node -> USER.matcher(context.dataNode(node).execute("CLIENT", "LIST"))
+                        .results())
+                .map(match -> match.group(1))
                 .collect(Collectors.toSet());
     }
 
-    private void checkWrites(NodeSetup present, NodeSetup next, int replicas) {
-        if (Long.parseLong(next.settings.getOrDefault(NEEDED_REPLICAS, "0")) > replicas) {
-            objections.add(next.address + " would refuse all writes: its " + NEEDED_REPLICAS + " is "
-                    + next.settings.get(NEEDED_REPLICAS) + ", and it would have " + replicas);
-            lines.add(ShellText.decision(cli.at(next.address, "CONFIG SET " + NEEDED_REPLICAS + " " + replicas)));
+    private void checkWrites(NodeSetup current, NodeSetup candidate, int replicaCount) {
+        if (Long.parseLong(candidate.settings.getOrDefault(MIN_REPLICAS_SETTING, "0")) > replicaCount) {
+            objections.add(candidate.address + " would refuse all writes: its " + MIN_REPLICAS_SETTING + " is "
+                    + candidate.settings.get(MIN_REPLICAS_SETTING) + ", and it would have " + replicaCount);
+            fixCommands.add(ShellText.decision(
+                    cli.at(candidate.address, "CONFIG SET " + MIN_REPLICAS_SETTING + " " + replicaCount)));
         }
-        long limit = next.info.number("maxmemory", 0);
-        long used = next.info.number("used_memory", 0) - next.info.number("mem_not_counted_for_evict", 0);
-        long usual = present.info.number("maxmemory", 0);
+        long maxMemoryBytes = candidate.info.number("maxmemory", 0);
+        long usedBytes =
+                candidate.info.number("used_memory", 0) - candidate.info.number("mem_not_counted_for_evict", 0);
+        long primaryMaxMemoryBytes = current.info.number("maxmemory", 0);
         // A replica ignores its limit. With the primary's limit, a full cache just goes on as before.
-        if (limit > 0 && used > limit && (usual == 0 || usual > limit)) {
-            objections.add(next.address + " would evict keys or refuse writes at once: it uses " + used
-                    + " bytes, and its maxmemory is " + limit);
-            lines.add(ShellText.decision(cli.at(next.address, "CONFIG SET maxmemory " + usual)));
+        if (maxMemoryBytes > 0
+                && usedBytes > maxMemoryBytes
+                && (primaryMaxMemoryBytes == 0 || primaryMaxMemoryBytes > maxMemoryBytes)) {
+            objections.add(candidate.address + " would evict keys or refuse writes at once: it uses " + usedBytes
+                    + " bytes, and its maxmemory is " + maxMemoryBytes);
+            fixCommands.add(
+                    ShellText.decision(cli.at(candidate.address, "CONFIG SET maxmemory " + primaryMaxMemoryBytes)));
         }
     }
 
-    private void tellOfOtherDifferences(NodeSetup present, NodeSetup next) {
+    private void warnOfOtherDifferences(NodeSetup current, NodeSetup candidate) {
         List<String> differences = new ArrayList<>();
-        present.equipment
-                .modulesMissingAt(next.equipment)
+        current.usersAndModules
+                .modulesMissingAt(candidate.usersAndModules)
                 .forEach(name -> differences.add("it lacks the module " + name));
-        present.equipment
-                .usersWithOtherRightsAt(next.equipment)
+        current.usersAndModules
+                .usersWithOtherRightsAt(candidate.usersAndModules)
                 .forEach(user -> differences.add("the user " + user + " has other permissions"));
         for (String name : Equipment.SETTINGS) {
-            String here = present.settings.get(name);
-            String there = next.settings.get(name);
-            if (here != null && there != null && !here.equals(there)) {
-                differences.add(name + " is '" + there + "', not '" + here + "'");
+            String primaryValue = current.settings.get(name);
+            String candidateValue = candidate.settings.get(name);
+            if (primaryValue != null && candidateValue != null && !primaryValue.equals(candidateValue)) {
+                differences.add(name + " is '" + candidateValue + "', not '" + primaryValue + "'");
             }
         }
         if (!differences.isEmpty()) {
-            run.warn(next.address + " differs from the primary: " + String.join("; ", differences)
+            context.warn(candidate.address + " differs from the primary: " + String.join("; ", differences)
                     + ". lockstep doctor has the lines that make them alike");
         }
     }

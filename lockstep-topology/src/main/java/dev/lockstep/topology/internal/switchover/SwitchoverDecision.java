@@ -17,23 +17,22 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The decision whether a Sentinel group may be switched over now, and how: a pure function of what was seen of it.
+ * Decides from a snapshot of a Sentinel group whether a switchover (a planned change of primary) is safe now, and plans it. Does no I/O.
  *
  * @param sentinel the sentinel that gets SENTINEL FAILOVER
- * @param candidates the replicas that a sentinel might choose; each must have everything before one is chosen
- * @param target the one that it shall choose; null if any of them
- * @param priorities the replica-priorities of the candidates; empty without a target
- * @param changes which of them have to be set for the sentinels to choose the target
+ * @param candidates the replicas that a sentinel might promote; all must have caught up before the failover
+ * @param target the replica to promote; null for any candidate
+ * @param priorities the candidates' current {@code replica-priority}; empty without a target
+ * @param priorityChanges the priorities to set so that the sentinels choose the target
  */
 record SwitchoverDecision(
         NodeAddress sentinel,
         List<NodeAddress> candidates,
         @Nullable NodeAddress target,
         Map<NodeAddress, Integer> priorities,
-        Map<NodeAddress, Integer> changes) {
-    /* A sentinel chooses by what it knows, which may be ten seconds old. So it is not enough that the wanted replica is in
-     * step: whatever a sentinel might choose has to be. A replica that is away might come back, with what it had when it
-     * went, between the last look and the choice. */
+        Map<NodeAddress, Integer> priorityChanges) {
+    /* A sentinel chooses from data that may be ten seconds old. So every replica that it might choose must be in sync, not just the target.
+     * An unreachable replica might return with stale data between the last check and the choice. */
 
     /** The possible next primaries: the target, or else all candidates. */
     List<NodeAddress> successors() {
@@ -45,33 +44,33 @@ record SwitchoverDecision(
     }
 
     /** @throws SwitchoverException if it would not be safe, or cannot be done, with the reason */
-    static SwitchoverDecision of(GroupState group, @Nullable NodeAddress wanted) {
+    static SwitchoverDecision of(SentinelGroupSnapshot group, @Nullable NodeAddress requestedTarget) {
         checkSentinels(group);
         checkPrimary(group);
-        NodeAddress target = wanted == null ? null : target(group, wanted);
-        List<NodeAddress> candidates = candidates(group);
-        NodeAddress sentinel = chooser(group, target, candidates);
-        checkSight(group, successors(target, candidates), "");
+        NodeAddress target = requestedTarget == null ? null : resolveTarget(group, requestedTarget);
+        List<NodeAddress> candidates = checkedCandidates(group);
+        NodeAddress sentinel = chooseSentinel(group, target, candidates);
+        checkSentinelsReach(group, successors(target, candidates), "");
         Map<NodeAddress, Integer> priorities = new TreeMap<>();
-        Map<NodeAddress, Integer> changes = Map.of();
+        Map<NodeAddress, Integer> priorityChanges = Map.of();
         if (target != null) {
             for (NodeAddress candidate : candidates) {
-                Integer own = group.priority(candidate);
-                if (own != null) {
-                    priorities.put(candidate, own);
+                Integer priority = group.priority(candidate);
+                if (priority != null) {
+                    priorities.put(candidate, priority);
                 }
             }
-            changes = PriorityPlan.changes(priorities, target);
+            priorityChanges = PriorityPlan.changes(priorities, target);
         }
-        return new SwitchoverDecision(sentinel, candidates, target, priorities, changes);
+        return new SwitchoverDecision(sentinel, candidates, target, priorities, priorityChanges);
     }
 
-    private static void checkSentinels(GroupState group) {
+    private static void checkSentinels(SentinelGroupSnapshot group) {
         Electorate electorate = group.electorate();
         if (!electorate.hasMajority()) {
             throw SwitchoverErrors.refused(
-                    electorate.count() + ", and a majority must; " + silent(group) + electorate.cure(),
-                    group.forgetting());
+                    electorate.count() + ", and a majority must; " + describeErrors(group) + electorate.cure(),
+                    group.sentinelResetCommands());
         }
         for (SentinelState sentinel : group.sentinels()) {
             if (!sentinel.primary().equals(group.primary())) {
@@ -87,14 +86,14 @@ record SwitchoverDecision(
         }
     }
 
-    private static String silent(GroupState group) {
-        return group.silent().isEmpty()
+    private static String describeErrors(SentinelGroupSnapshot group) {
+        return group.errorByServer().isEmpty()
                 ? ""
-                : group.silent().values().stream().sorted().collect(Collectors.joining("; ")) + "; ";
+                : group.errorByServer().values().stream().sorted().collect(Collectors.joining("; ")) + "; ";
     }
 
-    private static void checkPrimary(GroupState group) {
-        ReplicationInfo info = group.answers().get(group.primary());
+    private static void checkPrimary(SentinelGroupSnapshot group) {
+        ReplicationInfo info = group.infoByNode().get(group.primary());
         if (info == null || info.role() != Role.PRIMARY) {
             throw SwitchoverErrors.refused("the primary " + group.primary() + " "
                     + (info == null ? "does not answer" : "says that it is a replica")
@@ -102,15 +101,15 @@ record SwitchoverDecision(
         }
     }
 
-    private static NodeAddress target(GroupState group, NodeAddress wanted) {
-        if (wanted.equals(group.primary())) {
-            throw SwitchoverErrors.refused(wanted + " is the primary of " + group.name() + " already");
+    private static NodeAddress resolveTarget(SentinelGroupSnapshot group, NodeAddress requestedTarget) {
+        if (requestedTarget.equals(group.primary())) {
+            throw SwitchoverErrors.refused(requestedTarget + " is the primary of " + group.name() + " already");
         }
         NodeAddress target = group.replicas().stream()
-                .filter(replica ->
-                        replica.equals(wanted) || group.announced(replica).equals(wanted))
+                .filter(replica -> replica.equals(requestedTarget)
+                        || group.announcedAddress(replica).equals(requestedTarget))
                 .findFirst()
-                .orElseThrow(() -> SwitchoverErrors.refused(wanted + " is not a replica of " + group.name()
+                .orElseThrow(() -> SwitchoverErrors.refused(requestedTarget + " is not a replica of " + group.name()
                         + " that its sentinels know; they know " + group.replicas()));
         if (Integer.valueOf(0).equals(group.priority(target))) {
             throw SwitchoverErrors.refused(target + " has replica-priority 0, which says that it must never be"
@@ -119,22 +118,22 @@ record SwitchoverDecision(
         return target;
     }
 
-    private static List<NodeAddress> candidates(GroupState group) {
+    private static List<NodeAddress> checkedCandidates(SentinelGroupSnapshot group) {
         if (group.replicas().isEmpty()) {
             throw SwitchoverErrors.refused(
                     group.name() + " has no replica that its sentinels know; add one, and wait until it is in sync");
         }
-        ReplicationInfo leads = group.answers().get(group.primary());
+        ReplicationInfo primaryInfo = group.infoByNode().get(group.primary());
         List<NodeAddress> candidates = new ArrayList<>();
         for (NodeAddress replica : group.replicas()) {
             if (!group.isPromotable(replica)) {
                 continue;
             }
-            ReplicationInfo copy = group.answers().get(replica);
-            if (copy == null || leads == null) {
-                throw missing(group, replica);
+            ReplicationInfo replicaInfo = group.infoByNode().get(replica);
+            if (replicaInfo == null || primaryInfo == null) {
+                throw unreachableReplicaError(group, replica);
             }
-            String objection = ReplicaCheck.objection(group.primary(), leads, replica, copy);
+            String objection = ReplicaCheck.objection(group.primary(), primaryInfo, replica, replicaInfo);
             if (objection != null) {
                 throw SwitchoverErrors.refused("replica " + replica + " " + objection);
             }
@@ -147,29 +146,30 @@ record SwitchoverDecision(
         return candidates;
     }
 
-    private static SwitchoverException missing(GroupState group, NodeAddress replica) {
-        String why = group.silent().getOrDefault(replica, "nothing was heard of it");
-        if (group.isBusy(replica)) { // for too long to be merely busy
-            return SwitchoverErrors.refused(
-                    "replica " + replica + " " + AnnouncedAddress.problem(group.announced(replica), why, false));
+    private static SwitchoverException unreachableReplicaError(SentinelGroupSnapshot group, NodeAddress replica) {
+        String reason = group.errorByServer().getOrDefault(replica, "nothing was heard of it");
+        if (group.isUnreachableButInSync(replica)) { // despite retries, so its address is the likely cause
+            return SwitchoverErrors.refused("replica " + replica + " "
+                    + AnnouncedAddress.describeProblem(group.announcedAddress(replica), reason, false));
         }
         return SwitchoverErrors.refused(
-                "replica " + replica + " does not answer, and a sentinel might choose it when it comes back: " + why
+                "replica " + replica + " does not answer, and a sentinel might choose it when it comes back: " + reason
                         + ". Bring it back, or, if it is gone for good, have every sentinel forget it",
-                group.forgetting());
+                group.sentinelResetCommands());
     }
 
     /**
      * A sentinel that cannot reach the new primary, or cannot log in there, would take it for dead.
      *
-     * @param before what else speaks against it, as the beginning of a sentence
+     * @param messagePrefix what else speaks against it, as the beginning of a sentence
      */
-    private static void checkSight(GroupState group, List<NodeAddress> successors, String before) {
+    private static void checkSentinelsReach(
+            SentinelGroupSnapshot group, List<NodeAddress> successors, String messagePrefix) {
         for (NodeAddress successor : successors) {
-            SentinelState blind = group.blindTo(successor);
-            if (blind != null) {
+            SentinelState flagging = group.sentinelWronglyFlaggingDown(successor);
+            if (flagging != null) {
                 throw SwitchoverErrors.refused(
-                        before + "sentinel " + blind.address() + " takes replica " + successor
+                        messagePrefix + "sentinel " + flagging.address() + " takes replica " + successor
                                 + " for dead, though it answers here, and would still do so after a switchover. If"
                                 + " the two reach each other, the sentinel's login (auth-user, auth-pass) works at"
                                 + " the primary but not at the replica. This gives the replica the users of the"
@@ -179,27 +179,28 @@ record SwitchoverDecision(
         }
     }
 
-    private static NodeAddress chooser(GroupState group, @Nullable NodeAddress target, List<NodeAddress> candidates) {
-        List<String> why = new ArrayList<>();
+    private static NodeAddress chooseSentinel(
+            SentinelGroupSnapshot group, @Nullable NodeAddress target, List<NodeAddress> candidates) {
+        List<String> reasons = new ArrayList<>();
         for (SentinelState sentinel : group.sentinels()) {
-            boolean seesOne = sentinel.replicas().stream()
-                    .anyMatch(replica -> replica.isWell()
+            boolean seesCandidate = sentinel.replicas().stream()
+                    .anyMatch(replica -> replica.isHealthy()
                             && (target == null
                                     ? candidates.contains(replica.address())
                                     : target.equals(replica.address())));
             if (sentinel.tilt()) {
-                why.add(sentinel.address() + " is in TILT mode and acts on nothing for 30 s");
-            } else if (sentinel.noQuorum() != null) {
-                why.add(sentinel.noQuorum());
-            } else if (!seesOne) {
-                why.add(sentinel.address() + " does not see "
+                reasons.add(sentinel.address() + " is in TILT mode and acts on nothing for 30 s");
+            } else if (sentinel.quorumError() != null) {
+                reasons.add(sentinel.quorumError());
+            } else if (!seesCandidate) {
+                reasons.add(sentinel.address() + " does not see "
                         + (target == null ? "any replica that may be promoted" : target) + " well");
             } else {
                 return sentinel.address();
             }
         }
-        String nobody = "no sentinel can do it now: " + String.join("; ", why);
-        checkSight(group, successors(target, candidates), nobody + "; ");
-        throw SwitchoverErrors.refused(nobody);
+        String message = "no sentinel can do it now: " + String.join("; ", reasons);
+        checkSentinelsReach(group, successors(target, candidates), message + "; ");
+        throw SwitchoverErrors.refused(message);
     }
 }

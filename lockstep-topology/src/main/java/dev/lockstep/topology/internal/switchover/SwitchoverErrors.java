@@ -15,17 +15,17 @@ final class SwitchoverErrors {
     }
 
     /**
-     * As {@link #refused(String)}, with lines for a shell.
+     * As {@link #refused(String)}, with shell commands that fix the cause. Some may be commented out, for the operator to decide.
      *
-     * @param reason ends with what the lines do
+     * @param reason ends with what the commands do
      */
-    static SwitchoverException refused(String reason, List<String> lines) {
-        String choice = lines.stream().anyMatch(ShellText::isDecision)
+    static SwitchoverException refused(String reason, List<String> fixCommands) {
+        String commentedOutHint = fixCommands.stream().anyMatch(ShellText::isDecision)
                 ? ". A line with # is for you to decide, and runs without the #"
                 : "";
         return new SwitchoverException(
                 false,
-                "The switchover was refused: " + reason + choice + ":\n  " + String.join("\n  ", lines)
+                "The switchover was refused: " + reason + commentedOutHint + ":\n  " + String.join("\n  ", fixCommands)
                         + "\nNothing was changed");
     }
 

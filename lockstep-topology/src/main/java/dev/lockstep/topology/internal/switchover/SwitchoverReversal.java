@@ -10,45 +10,46 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Undoes a switchover after which some nodes cannot follow the new primary, if that loses nothing.
+ * Reverses a switchover (a planned change of primary) after which some nodes cannot replicate from the new primary, if that loses no
+ * writes.
  *
- * @param from the old primary
- * @param to the new primary
- * @param out the nodes that cannot follow it
+ * @param unableToFollow the nodes that cannot replicate from the new primary
  */
-record SwitchoverReversal(SwitchoverRun run, NodeAddress from, NodeAddress to, Set<NodeAddress> out) {
+record SwitchoverReversal(
+        SwitchoverContext context, NodeAddress oldPrimary, NodeAddress newPrimary, Set<NodeAddress> unableToFollow) {
 
-    /* The new primary takes writes by then, and going back at once would lose them. But if the old primary follows it, the old one has
-     * these writes too. Then a second planned switchover, as careful as the first, restores the primary that all nodes could follow.
-     * If the old primary is shut out itself, or would not help, nothing is changed. No write is lost then, but replicas are missing,
-     * so the exception has the commands that let them follow. */
+    /* The new primary has accepted writes by then, and simply going back would lose them. But if the old primary replicates from it, a
+     * second, equally careful switchover can restore the primary that all nodes could follow.
+     *
+     * If the old primary cannot replicate either, or going back would not help, nothing is changed. No write is lost then, but replicas are
+     * missing, so the exception contains the commands that reconnect them. */
 
-    private static final int TRIES = 3;
+    private static final int MAX_ATTEMPTS = 3;
 
     /** Goes back by a second switchover if that is possible. Returns the exception that reports the outcome. */
-    SwitchoverException take(Supplier<Switchover> second) {
-        FollowDecision there = logins(to);
-        String why = there.objections().isEmpty()
-                ? names() + " could not follow " + to + ", as their logs say"
-                : String.join("; ", there.objections());
-        String obstacle = obstacle();
+    SwitchoverException tryReverse(Supplier<Switchover> switchBack) {
+        ReplicationLoginDecision loginsAtNewPrimary = checkLoginsAt(newPrimary);
+        String reason = loginsAtNewPrimary.objections().isEmpty()
+                ? describeNodes() + " could not follow " + newPrimary + ", as their logs say"
+                : String.join("; ", loginsAtNewPrimary.objections());
+        String obstacle = findObstacle();
         if (obstacle == null) {
-            run.tell(why + "; going back to " + from + " ...");
-            run.carryThrough();
+            context.reportProgress(reason + "; going back to " + oldPrimary + " ...");
+            context.disableCancellation();
             // A node that has just changed its role may be busy for a moment.
-            for (int tries = 0; tries < TRIES; tries++) {
+            for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
                 try {
-                    Switchover back = second.get();
-                    String remarks = back.remarks().isEmpty() ? "" : ". " + String.join("; ", back.remarks());
+                    Switchover result = switchBack.get();
+                    String remarks = result.remarks().isEmpty() ? "" : ". " + String.join("; ", result.remarks());
                     return new SwitchoverException(
-                            !back.to().equals(from),
-                            "The switchover was undone: " + why + ". " + back.to()
+                            !result.to().equals(oldPrimary),
+                            "The switchover was undone: " + reason + ". " + result.to()
                                     + " is the primary again, and no acknowledged write was lost" + remarks + ". "
-                                    + lines(there));
+                                    + describeFixes(loginsAtNewPrimary));
                 } catch (SwitchoverException e) {
                     if (e.changed()) {
                         return new SwitchoverException(
-                                true, "The switchover was to be undone, since " + why + ". " + e.getMessage());
+                                true, "The switchover was to be undone, since " + reason + ". " + e.getMessage());
                     }
                     obstacle = String.valueOf(e.getMessage());
                 } catch (RedisException e) {
@@ -58,36 +59,39 @@ record SwitchoverReversal(SwitchoverRun run, NodeAddress from, NodeAddress to, S
         }
         return new SwitchoverException(
                 true,
-                to + " is the primary now, and no acknowledged write was lost, but " + why + ". This was not undone: "
-                        + obstacle + ". " + lines(there));
+                newPrimary + " is the primary now, and no acknowledged write was lost, but " + reason
+                        + ". This was not undone: " + obstacle + ". " + describeFixes(loginsAtNewPrimary));
     }
 
-    private String names() {
-        return String.join(", ", out.stream().map(NodeAddress::toString).toList());
+    private String describeNodes() {
+        return String.join(
+                ", ", unableToFollow.stream().map(NodeAddress::toString).toList());
     }
 
-    private FollowDecision logins(NodeAddress primary) {
+    private ReplicationLoginDecision checkLoginsAt(NodeAddress primary) {
         try {
-            return new FollowTrial(run.connections()).decide(from, List.of(primary), out, true);
+            return new ReplicationLoginCheck(context.connections())
+                    .decide(oldPrimary, List.of(primary), unableToFollow, true);
         } catch (RedisException e) {
-            return new FollowDecision(List.of(), List.of(), List.of());
+            return new ReplicationLoginDecision(List.of(), List.of(), List.of());
         }
     }
 
     /** Why it would be of no use to go back, or would lose something; null if neither is known. */
-    private @Nullable String obstacle() {
-        if (out.contains(from)) {
-            return from + " lacks what " + to + " has taken since";
+    private @Nullable String findObstacle() {
+        if (unableToFollow.contains(oldPrimary)) {
+            return oldPrimary + " lacks what " + newPrimary + " has taken since";
         }
-        List<String> objections = logins(from).objections();
+        List<String> objections = checkLoginsAt(oldPrimary).objections();
         return objections.isEmpty() ? null : String.join("; ", objections);
     }
 
-    private String lines(FollowDecision there) {
-        if (!there.lines().isEmpty()) {
-            return "These lines let all follow " + to + ":\n  " + String.join("\n  ", there.lines());
+    private String describeFixes(ReplicationLoginDecision loginsAtNewPrimary) {
+        if (!loginsAtNewPrimary.fixCommands().isEmpty()) {
+            return "These lines let all follow " + newPrimary + ":\n  "
+                    + String.join("\n  ", loginsAtNewPrimary.fixCommands());
         }
-        return "If the logs say \"Unable to AUTH\", give them a masteruser and masterauth that " + to
+        return "If the logs say \"Unable to AUTH\", give them a masteruser and masterauth that " + newPrimary
                 + " accepts. lockstep doctor has the lines, for a user that may run CONFIG GET";
     }
 }

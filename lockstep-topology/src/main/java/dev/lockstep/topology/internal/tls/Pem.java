@@ -27,16 +27,16 @@ final class Pem {
     }
 
     /** All blocks of a file; text between them is ignored. None if it is no PEM file. */
-    static List<Pem> blocks(byte[] file) {
+    static List<Pem> parseAll(byte[] file) {
         List<Pem> blocks = new ArrayList<>();
         Matcher matcher = BLOCK.matcher(text(file));
         while (matcher.find()) {
             Matcher headers = HEADERS.matcher(matcher.group(2));
-            boolean some = headers.lookingAt();
-            String body = matcher.group(2).substring(some ? headers.end() : 0);
+            boolean hasHeaders = headers.lookingAt();
+            String body = matcher.group(2).substring(hasHeaders ? headers.end() : 0);
             blocks.add(new Pem(
                     matcher.group(1),
-                    some ? headers.group(1) : "",
+                    hasHeaders ? headers.group(1) : "",
                     Base64.getMimeDecoder().decode(body)));
         }
         return blocks;
@@ -56,7 +56,7 @@ final class Pem {
     }
 
     /** Whether its bytes are encrypted in the way that OpenSSL had before PKCS#8. */
-    boolean isEncryptedTheOldWay() {
+    boolean hasLegacyEncryption() {
         return headers.contains("ENCRYPTED");
     }
 

@@ -17,13 +17,13 @@ import org.jspecify.annotations.Nullable;
 
 /** The private key of a PEM file, in any of the forms that OpenSSL has written. */
 final class PrivateKeys {
-    /* The JDK reads one form, PKCS#8: an envelope that names the algorithm. The older ones are what is inside of it. */
+    /* The JDK reads only PKCS#8, which wraps a key in one of the older formats together with its algorithm ID. */
 
     private static final List<String> ALGORITHMS = List.of("RSA", "EC", "EdDSA", "RSASSA-PSS", "DSA");
     private static final byte[] VERSION = Der.element(Der.INTEGER, new byte[1]);
-    private static final byte[] RSA = HexFormat.of().parseHex("06092a864886f70d0101010500");
-    private static final byte[] EC = HexFormat.of().parseHex("06072a8648ce3d0201");
-    private static final String CONVERT = "convert it: openssl pkcs8 -topk8 -in OLD -out NEW";
+    private static final byte[] RSA_ALGORITHM_ID = HexFormat.of().parseHex("06092a864886f70d0101010500");
+    private static final byte[] EC_ALGORITHM_ID = HexFormat.of().parseHex("06072a8648ce3d0201");
+    private static final String CONVERT_HINT = "convert it: openssl pkcs8 -topk8 -in OLD -out NEW";
 
     private PrivateKeys() {}
 
@@ -32,7 +32,7 @@ final class PrivateKeys {
      *
      * @throws GeneralSecurityException if it cannot be read, with what to do about it
      */
-    static @Nullable PrivateKey first(List<Pem> blocks, @Nullable String password) throws GeneralSecurityException {
+    static @Nullable PrivateKey readFirst(List<Pem> blocks, @Nullable String password) throws GeneralSecurityException {
         for (Pem block : blocks) {
             if (block.label().endsWith("PRIVATE KEY")) {
                 try {
@@ -46,42 +46,43 @@ final class PrivateKeys {
     }
 
     private static PrivateKey read(Pem block, @Nullable String password) throws GeneralSecurityException {
-        if (block.isEncryptedTheOldWay()) {
+        if (block.hasLegacyEncryption()) {
             throw new GeneralSecurityException(
-                    "its private key is encrypted in a way that only OpenSSL knows; " + CONVERT);
+                    "its private key is encrypted in a way that only OpenSSL knows; " + CONVERT_HINT);
         }
         return switch (block.label()) {
             case "PRIVATE KEY" -> ofPkcs8(block.bytes());
-            case "ENCRYPTED PRIVATE KEY" -> ofPkcs8(decrypted(block.bytes(), password));
-            case "RSA PRIVATE KEY" -> ofPkcs8(enveloped(block.bytes(), RSA));
-            case "EC PRIVATE KEY" -> ofPkcs8(enveloped(block.bytes(), EC, curve(block.bytes())));
+            case "ENCRYPTED PRIVATE KEY" -> ofPkcs8(decrypt(block.bytes(), password));
+            case "RSA PRIVATE KEY" -> ofPkcs8(wrapInPkcs8(block.bytes(), RSA_ALGORITHM_ID));
+            case "EC PRIVATE KEY" -> ofPkcs8(wrapInPkcs8(block.bytes(), EC_ALGORITHM_ID, curve(block.bytes())));
             case "OPENSSH PRIVATE KEY" ->
                 throw new GeneralSecurityException("its private key is in the form of OpenSSH; convert a copy of it:"
                         + " ssh-keygen -p -m PKCS8 -f COPY");
             default ->
                 throw new GeneralSecurityException(
-                        "its private key has the unknown form " + block.label() + "; " + CONVERT);
+                        "its private key has the unknown form " + block.label() + "; " + CONVERT_HINT);
         };
     }
 
-    private static byte[] enveloped(byte[] key, byte[]... algorithm) {
-        return Der.element(Der.SEQUENCE, VERSION, Der.element(Der.SEQUENCE, algorithm), Der.element(Der.OCTETS, key));
+    private static byte[] wrapInPkcs8(byte[] key, byte[]... algorithm) {
+        return Der.element(
+                Der.SEQUENCE, VERSION, Der.element(Der.SEQUENCE, algorithm), Der.element(Der.OCTET_STRING, key));
     }
 
-    /** The curve, which the older form names after the key. */
+    /** Extracts the curve parameters, which follow the key in the older EC format. */
     private static byte[] curve(byte[] key) throws GeneralSecurityException {
         Der parts = new Der(new Der(key).next());
         while (parts.hasMore()) {
             int tag = parts.tag();
             byte[] part = parts.next();
-            if (tag == Der.FIRST_OPTION) {
+            if (tag == Der.CONTEXT_TAG_0) {
                 return part;
             }
         }
-        throw new GeneralSecurityException("its private key does not name its curve; " + CONVERT);
+        throw new GeneralSecurityException("its private key does not name its curve; " + CONVERT_HINT);
     }
 
-    private static byte[] decrypted(byte[] key, @Nullable String password) throws GeneralSecurityException {
+    private static byte[] decrypt(byte[] key, @Nullable String password) throws GeneralSecurityException {
         if (password == null) {
             throw new GeneralSecurityException(
                     "its private key is encrypted; give its password with keyPassword or keyPasswordFile");
@@ -102,7 +103,7 @@ final class PrivateKeys {
         } catch (NoSuchAlgorithmException | IOException e) {
             throw new GeneralSecurityException(
                     "its private key is encrypted in a way that Java does not know"
-                            + (algorithm.isEmpty() ? "" : " (" + algorithm + ")") + "; " + CONVERT,
+                            + (algorithm.isEmpty() ? "" : " (" + algorithm + ")") + "; " + CONVERT_HINT,
                     e);
         } catch (GeneralSecurityException e) {
             throw new GeneralSecurityException(
@@ -116,7 +117,7 @@ final class PrivateKeys {
             try {
                 return KeyFactory.getInstance(algorithm).generatePrivate(spec);
             } catch (InvalidKeySpecException | NoSuchAlgorithmException e) {
-                // of another algorithm
+                // Try the next algorithm.
             }
         }
         throw new GeneralSecurityException(

@@ -26,48 +26,46 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What is in the files of a {@link Tls}: read at once, and again for a new connection if a file has changed, as certificates are renewed.
- * While the new files cannot be used, the old content stays.
- *
- * <p>Thread-safe.
+ * Loads the certificates and key that a {@link Tls} names, and reloads them for a new connection if a file has changed. While the new files
+ * are unusable, the old content stays in use. Thread-safe.
  */
 final class TlsFiles {
 
     private static final Logger LOG = LoggerFactory.getLogger(TlsFiles.class);
-    private static final char[] IN_MEMORY = new char[0];
+    private static final char[] EMPTY_PASSWORD = new char[0];
 
     private final Tls tls;
     private final Supplier<@Nullable String> keyPassword;
-    private List<Object> state;
+    private List<Object> fingerprint;
     private Content content;
 
     private record Content(
             @Nullable List<X509Certificate> trusted,
-            @Nullable KeyManagerFactory own) {}
+            @Nullable KeyManagerFactory keyManagerFactory) {}
 
     /** @throws IllegalArgumentException if a file cannot be used, with its name, that of its option, and what to do */
     TlsFiles(Tls tls, Supplier<@Nullable String> keyPassword) {
         this.tls = tls;
         this.keyPassword = keyPassword;
-        this.state = state();
+        this.fingerprint = readFingerprint();
         this.content = read();
     }
 
     /** Sets the trusted certificates and the client's own. */
-    void use(SslContextBuilder ssl) {
-        Content now = now();
-        if (now.trusted != null) {
-            ssl.trustManager(now.trusted.toArray(X509Certificate[]::new));
+    void applyTo(SslContextBuilder ssl) {
+        Content current = reloadIfChanged();
+        if (current.trusted != null) {
+            ssl.trustManager(current.trusted.toArray(X509Certificate[]::new));
         }
-        if (now.own != null) {
-            ssl.keyManager(now.own);
+        if (current.keyManagerFactory != null) {
+            ssl.keyManager(current.keyManagerFactory);
         }
     }
 
-    private synchronized Content now() {
-        List<Object> seen = state();
-        if (!seen.equals(state)) {
-            state = seen; // even if reading fails, so that a bad file is logged once
+    private synchronized Content reloadIfChanged() {
+        List<Object> latest = readFingerprint();
+        if (!latest.equals(fingerprint)) {
+            fingerprint = latest; // even if reading fails, so that a bad file is logged once
             try {
                 content = read();
             } catch (IllegalArgumentException e) {
@@ -78,20 +76,20 @@ final class TlsFiles {
     }
 
     /** The files' times and sizes, which change when a file is rewritten or replaced. */
-    private List<Object> state() {
-        List<Object> state = new ArrayList<>();
+    private List<Object> readFingerprint() {
+        List<Object> fingerprint = new ArrayList<>();
         for (Path file : new Path[] {tls.caFile(), tls.certFile(), tls.keyFile()}) {
             if (file != null) {
                 try {
                     BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
-                    state.add(attributes.lastModifiedTime());
-                    state.add(attributes.size());
+                    fingerprint.add(attributes.lastModifiedTime());
+                    fingerprint.add(attributes.size());
                 } catch (IOException e) {
-                    state.add("gone");
+                    fingerprint.add("gone");
                 }
             }
         }
-        return state;
+        return fingerprint;
     }
 
     private Content read() {
@@ -99,13 +97,13 @@ final class TlsFiles {
         Path keyFile = tls.keyFile();
         Path certFile = tls.certFile() == null ? keyFile : tls.certFile();
         return new Content(
-                caFile == null ? null : certificates("caFile", caFile, bytes("caFile", caFile)),
-                keyFile == null || certFile == null ? null : own(certFile, keyFile));
+                caFile == null ? null : parseCertificates("caFile", caFile, readBytes("caFile", caFile)),
+                keyFile == null || certFile == null ? null : loadKeyManagers(certFile, keyFile));
     }
 
-    private KeyManagerFactory own(Path certFile, Path keyFile) {
-        byte[] bytes = bytes("keyFile", keyFile);
-        List<Pem> blocks = Pem.blocks(bytes);
+    private KeyManagerFactory loadKeyManagers(Path certFile, Path keyFile) {
+        byte[] bytes = readBytes("keyFile", keyFile);
+        List<Pem> blocks = Pem.parseAll(bytes);
         String password = keyPassword.get();
         try {
             return blocks.isEmpty()
@@ -118,7 +116,7 @@ final class TlsFiles {
 
     private static KeyManagerFactory ofPem(Path certFile, Path keyFile, List<Pem> blocks, @Nullable String password)
             throws GeneralSecurityException, IOException {
-        PrivateKey key = PrivateKeys.first(blocks, password);
+        PrivateKey key = PrivateKeys.readFirst(blocks, password);
         if (key == null) {
             throw new GeneralSecurityException("it has no private key, only "
                     + String.join(", ", blocks.stream().map(Pem::label).toList())
@@ -127,14 +125,14 @@ final class TlsFiles {
         if (certFile.equals(keyFile) && blocks.stream().noneMatch(TlsFiles::isCertificate)) {
             throw new GeneralSecurityException("it has no certificate beside the key; name its file with certFile");
         }
-        List<X509Certificate> chain = certificates("certFile", certFile, bytes("certFile", certFile));
-        if (!belongTogether(key, chain.get(0).getPublicKey())) {
+        List<X509Certificate> chain = parseCertificates("certFile", certFile, readBytes("certFile", certFile));
+        if (!isKeyPair(key, chain.get(0).getPublicKey())) {
             throw new GeneralSecurityException("it is not the key of the first certificate in certFile " + certFile);
         }
         KeyStore store = KeyStore.getInstance("PKCS12");
-        store.load(null, IN_MEMORY);
-        store.setKeyEntry("own", key, IN_MEMORY, chain.toArray(X509Certificate[]::new));
-        return keyManagers(store, IN_MEMORY);
+        store.load(null, EMPTY_PASSWORD);
+        store.setKeyEntry("own", key, EMPTY_PASSWORD, chain.toArray(X509Certificate[]::new));
+        return keyManagers(store, EMPTY_PASSWORD);
     }
 
     private static KeyManagerFactory ofKeyStore(Path certFile, Path keyFile, @Nullable String password)
@@ -175,7 +173,7 @@ final class TlsFiles {
     }
 
     /** Tests whether the key matches the certificate. After a mismatch a server only says that the handshake failed. */
-    private static boolean belongTogether(PrivateKey key, PublicKey certified) throws GeneralSecurityException {
+    private static boolean isKeyPair(PrivateKey key, PublicKey certified) throws GeneralSecurityException {
         String algorithm = switch (key.getAlgorithm()) {
             case "RSA" -> "SHA256withRSA";
             case "EC" -> "SHA256withECDSA";
@@ -198,18 +196,18 @@ final class TlsFiles {
         return block.label().endsWith("CERTIFICATE");
     }
 
-    private static List<X509Certificate> certificates(String option, Path file, byte[] bytes) {
+    private static List<X509Certificate> parseCertificates(String option, Path file, byte[] bytes) {
         List<X509Certificate> certificates = new ArrayList<>();
         try {
             CertificateFactory factory = CertificateFactory.getInstance("X.509");
-            List<Pem> blocks = Pem.blocks(bytes);
+            List<Pem> blocks = Pem.parseAll(bytes);
             for (Pem block : blocks) {
                 if (isCertificate(block)) {
                     certificates.add(
                             (X509Certificate) factory.generateCertificate(new ByteArrayInputStream(block.bytes())));
                 }
             }
-            if (blocks.isEmpty() && bytes.length > 0) { // one certificate as it is
+            if (blocks.isEmpty() && bytes.length > 0) { // a single DER certificate
                 certificates.add((X509Certificate) factory.generateCertificate(new ByteArrayInputStream(bytes)));
             }
         } catch (CertificateException e) {
@@ -221,18 +219,19 @@ final class TlsFiles {
         return certificates;
     }
 
-    private static IllegalArgumentException noCertificate(String option, Path file, @Nullable Exception why) {
+    private static IllegalArgumentException noCertificate(String option, Path file, @Nullable Exception cause) {
         return new IllegalArgumentException(
                 option + " " + file + " has no certificate that can be read; expected a PEM file with"
                         + " -----BEGIN CERTIFICATE-----",
-                why);
+                cause);
     }
 
-    private static byte[] bytes(String option, Path file) {
+    private static byte[] readBytes(String option, Path file) {
         try {
             return Files.readAllBytes(file);
         } catch (IOException e) {
-            throw new IllegalArgumentException(option + " " + file + " cannot be read: " + FileText.trouble(e), e);
+            throw new IllegalArgumentException(
+                    option + " " + file + " cannot be read: " + FileText.describeFailure(e), e);
         }
     }
 }

@@ -9,21 +9,21 @@ import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where certificates and keys come from: from the files of a {@link Tls}, or from a context that is ready.
+ * The source of certificates and keys: the application's {@link SSLContext} or, if that is null, the files of a {@link Tls}.
  *
- * @param keyPassword opens the private key of the files
+ * @param keyPassword decrypts the private key file
  */
-public record TlsSource(@Nullable SSLContext ready, Supplier<@Nullable String> keyPassword) {
+public record TlsSource(@Nullable SSLContext sslContext, Supplier<@Nullable String> keyPassword) {
 
     /** @throws IllegalArgumentException if the files cannot be used, or are named beside a context */
-    public Consumer<SslContextBuilder> keysOf(Tls tls) {
-        if (ready == null) {
-            return new TlsFiles(tls, keyPassword)::use;
+    public Consumer<SslContextBuilder> sslCustomizer(Tls tls) {
+        if (sslContext == null) {
+            return new TlsFiles(tls, keyPassword)::applyTo;
         }
         if (tls.caFile() != null || tls.keyFile() != null || tls.verifyPeer() == SslVerifyMode.NONE) {
             throw new IllegalArgumentException("An SSLContext is given, which says whom to trust and which certificate"
                     + " to show; leave out caFile, certFile, keyFile and verifyPeer=none, or the context");
         }
-        return new GivenSslContext(ready)::use;
+        return new FixedSslContextProvider(sslContext)::applyTo;
     }
 }

@@ -19,34 +19,35 @@ class ProbeConnectionTest {
         var connection = new ProbeConnection<StatefulRedisConnection<String, String>>(
                 () -> CompletableFuture.failedFuture(new IllegalStateException(next.next())),
                 Runnable::run,
-                new ProbeConnection.Events<>() {
+                new ProbeConnection.Listener<>() {
                     @Override
-                    public void up(StatefulRedisConnection<String, String> opened) {
+                    public void onConnected(StatefulRedisConnection<String, String> opened) {
                         reported.add("up");
                     }
 
                     @Override
-                    public void down(Throwable why) {
+                    public void onDisconnected(Throwable why) {
                         reported.add(why.getMessage());
                     }
 
                     @Override
-                    public long nextAttempt(long last, int attempts) {
+                    public long nextAttemptNanos(long last, int attempts) {
                         return last + 1;
                     }
                 });
-        failures.forEach(each -> connection.duty(0));
+        failures.forEach(each -> connection.connectIfDue(0));
         return reported;
     }
 
     @Test
     void a_failure_without_its_reason_is_tried_again_at_once_and_not_reported() {
-        assertThat(reported(List.of(ProbeConnection.REASON_LOST, "NOAUTH"))).containsExactly("NOAUTH");
+        assertThat(reported(List.of(ProbeConnection.CAUSE_LOST_MESSAGE, "NOAUTH")))
+                .containsExactly("NOAUTH");
     }
 
     @Test
     void such_failures_are_reported_if_they_last() {
-        assertThat(reported(Collections.nCopies(20, ProbeConnection.REASON_LOST)))
-                .containsExactly(ProbeConnection.REASON_LOST);
+        assertThat(reported(Collections.nCopies(20, ProbeConnection.CAUSE_LOST_MESSAGE)))
+                .containsExactly(ProbeConnection.CAUSE_LOST_MESSAGE);
     }
 }

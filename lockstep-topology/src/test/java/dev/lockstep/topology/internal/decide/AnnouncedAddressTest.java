@@ -24,7 +24,7 @@ class AnnouncedAddressTest {
 
     private static String problem(String host, String uri) {
         Node node = new Node(new NodeAddress(host, 6379), null, null, false, WHY, null, true);
-        return String.valueOf(AnnouncedAddress.explained(node, PRIMARY, Deployment.parse(uri, Map.of()))
+        return String.valueOf(AnnouncedAddress.withAddressHint(node, PRIMARY, Deployment.parse(uri, Map.of()))
                 .problem());
     }
 

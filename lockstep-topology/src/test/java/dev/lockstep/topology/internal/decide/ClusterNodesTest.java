@@ -85,7 +85,7 @@ class ClusterNodesTest {
         assertThat(line("master,fail?").primary()).isTrue();
         assertThat(line("slave,fail").primary()).isFalse();
         assertThat(line("master,noaddr").address()).isNull();
-        assertThat(line("myself,master,nofailover").own()).isTrue();
+        assertThat(line("myself,master,nofailover").myself()).isTrue();
         assertThat(ClusterNode.parse(A + " h:1@2 handshake - 0 0 0 disconnected"))
                 .isNull();
         assertThat(ClusterNode.parse(A + " h:1@2 master,handshake - 0 0 0 disconnected"))
@@ -148,7 +148,7 @@ class ClusterNodesTest {
     @Test
     void addresses_are_told_as_this_process_reaches_them() {
         ClusterNodes nodes = ClusterNodes.parse(TEXT)
-                .reached(
+                .withReachableAddresses(
                         PreferredHosts.NONE,
                         new NodeAddress("seed", 1),
                         address -> new NodeAddress("out", address.port()));

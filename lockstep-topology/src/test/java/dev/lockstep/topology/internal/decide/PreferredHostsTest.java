@@ -31,7 +31,7 @@ class PreferredHostsTest {
 
     private static List<String> reached(String map, UnaryOperator<NodeAddress> translation, Object... ranges) {
         return ClusterNodes.parse(map)
-                .reached(PreferredHosts.parse(List.of(ranges)), ASKED, translation)
+                .withReachableAddresses(PreferredHosts.parse(List.of(ranges)), ASKED, translation)
                 .nodes()
                 .stream()
                 .map(node -> node.address() + " " + node.alias())

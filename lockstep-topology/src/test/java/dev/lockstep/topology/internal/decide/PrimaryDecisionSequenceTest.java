@@ -33,12 +33,12 @@ class PrimaryDecisionSequenceTest {
     @MethodSource("seeds")
     void a_newer_primary_is_never_exchanged_for_an_older_one(long seed) {
         World world = new World(new Random(seed));
-        PrimaryBelief belief = PrimaryBelief.NONE;
+        AcceptedPrimary belief = AcceptedPrimary.NONE;
         int generation = -1;
         for (int step = 0; step < 300; step++) {
             world.happen();
             world.observe(0.6);
-            belief = PrimaryDecision.of(belief, world.evidence(), world.now).belief();
+            belief = PrimaryDecision.of(belief, world.evidence(), world.now).accepted();
             if (belief.primary() != null) {
                 int next = world.generations.get(belief.history());
                 assertThat(next)
@@ -51,9 +51,9 @@ class PrimaryDecisionSequenceTest {
         for (int i = 0; i < 3; i++) {
             world.now += Duration.ofMillis(100).toNanos();
             world.observe(1);
-            belief = PrimaryDecision.of(belief, world.evidence(), world.now).belief();
+            belief = PrimaryDecision.of(belief, world.evidence(), world.now).accepted();
         }
-        assertThat(belief.usable()).as("seed %d", seed).isEqualTo(world.nodes.get(world.primary).address);
+        assertThat(belief.writableAddress()).as("seed %d", seed).isEqualTo(world.nodes.get(world.primary).address);
     }
 
     /** The truth, and what is seen of it. */
@@ -188,14 +188,19 @@ class PrimaryDecisionSequenceTest {
             if (!server.answers) {
                 server.sight = before == null
                         ? new NodeState(server.address, null, false, 0, 0)
-                        : new NodeState(server.address, before.info(), false, before.askedAt(), before.primarySince());
+                        : new NodeState(
+                                server.address,
+                                before.info(),
+                                false,
+                                before.polledAtNanos(),
+                                before.primarySinceNanos());
                 return;
             }
             ReplicationInfo info =
                     PrimaryDecisionTest.info(server.role, server.history, server.parent, 100, server.follows);
             histories.learn(info);
-            boolean same = before != null && before.saysPrimary() && server.history.equals(before.history());
-            server.sight = new NodeState(server.address, info, true, now - 1, same ? before.primarySince() : now);
+            boolean same = before != null && before.hasPrimaryRole() && server.history.equals(before.history());
+            server.sight = new NodeState(server.address, info, true, now - 1, same ? before.primarySinceNanos() : now);
         }
 
         void calm() {
@@ -207,7 +212,7 @@ class PrimaryDecisionSequenceTest {
             }
         }
 
-        Evidence evidence() {
+        ShardObservations evidence() {
             Map<NodeAddress, NodeState> sights = new HashMap<>();
             for (Server server : nodes) {
                 if (server.sight != null) {
@@ -220,7 +225,7 @@ class PrimaryDecisionSequenceTest {
                     heard.add(words.get(i));
                 }
             }
-            return new Evidence(sights, heard, SENTINELS, false, sights.size() == NODES, histories);
+            return new ShardObservations(sights, heard, SENTINELS, false, sights.size() == NODES, histories);
         }
     }
 }

@@ -27,9 +27,9 @@ public class PrimaryDecisionTest {
     private static final NodeAddress A = new NodeAddress("a", 1);
     private static final NodeAddress B = new NodeAddress("b", 2);
     private static final NodeAddress C = new NodeAddress("c", 3);
-    private static final PrimaryBelief A_IN_5 = new PrimaryBelief(A, false, "h", 5, 1000, Set.of());
+    private static final AcceptedPrimary A_IN_5 = new AcceptedPrimary(A, false, "h", 5, 1000, Set.of());
     private static final long SOON = 2000;
-    private static final long LATE = 1000 + PrimaryDecision.PATIENCE;
+    private static final long LATE = 1000 + PrimaryDecision.GRACE_PERIOD_NANOS;
 
     private final HistoryGraph histories = new HistoryGraph();
     private final Map<NodeAddress, NodeState> nodes = new LinkedHashMap<>();
@@ -48,7 +48,7 @@ public class PrimaryDecisionTest {
             primary(A, "h", null);
             primary(B, "hb", "h");
 
-            PrimaryBelief belief = decide(A_IN_5, SOON);
+            AcceptedPrimary belief = decide(A_IN_5, SOON);
             assertThat(belief.primary()).isEqualTo(B);
             assertThat(belief.epoch()).isEqualTo(6);
         }
@@ -69,12 +69,12 @@ public class PrimaryDecisionTest {
             says(A, 5);
             silent(A, "h");
             primary(B, "hb", "h");
-            PrimaryBelief byHistory = decide(A_IN_5, SOON);
+            AcceptedPrimary byHistory = decide(A_IN_5, SOON);
             assertThat(byHistory.primary()).isEqualTo(B);
 
             words.clear();
             says(B, 6);
-            PrimaryBelief byEpoch = decide(byHistory, SOON);
+            AcceptedPrimary byEpoch = decide(byHistory, SOON);
             assertThat(byEpoch.epoch()).isEqualTo(6);
 
             // the dead one returns and claims what it had; the map weighs it and keeps naming the other
@@ -90,7 +90,7 @@ public class PrimaryDecisionTest {
             silent(B, "hb");
             histories.continues("hb", "h", 100);
             primary(C, "hc", "hb");
-            PrimaryBelief belief = decide(A_IN_5, SOON);
+            AcceptedPrimary belief = decide(A_IN_5, SOON);
             assertThat(belief.primary()).isEqualTo(C);
 
             primary(B, "hb", "h");
@@ -105,7 +105,7 @@ public class PrimaryDecisionTest {
             says(A, 5);
             primary(A, "other", null);
 
-            PrimaryBelief belief = decide(A_IN_5, SOON);
+            AcceptedPrimary belief = decide(A_IN_5, SOON);
             assertThat(belief.primary()).isEqualTo(A);
             assertThat(belief.history()).isEqualTo("other");
         }
@@ -122,7 +122,7 @@ public class PrimaryDecisionTest {
             primary(B, "hb", "h");
             primary(A, "h", null);
 
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isEqualTo(B);
         }
 
         @Test
@@ -131,24 +131,24 @@ public class PrimaryDecisionTest {
             says(A, 5);
             primary(A, "h", null);
 
-            assertThat(decide(PrimaryBelief.NONE, SOON)).isEqualTo(PrimaryBelief.NONE);
+            assertThat(decide(AcceptedPrimary.NONE, SOON)).isEqualTo(AcceptedPrimary.NONE);
         }
 
         @Test
         void believes_nobody_without_the_node_itself() {
             says(A, 5);
             replica(A, "h", B);
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isNull();
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isNull();
 
             nodes.clear();
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isNull();
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isNull();
 
             silent(A, "h");
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isNull();
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isNull();
 
             words.clear();
             primary(A, "h", null);
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isNull();
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isNull();
         }
 
         @Test
@@ -156,11 +156,11 @@ public class PrimaryDecisionTest {
             says(A, 5);
             primary(A, "h", null);
             primary(B, "hb", "h");
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isEqualTo(B);
             says(A, 5);
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(A);
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isEqualTo(A);
             silent(A, "h");
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isEqualTo(B);
         }
 
         @Test
@@ -169,7 +169,7 @@ public class PrimaryDecisionTest {
             primary(A, "h", null);
             primary(B, "hb", null);
 
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(A);
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isEqualTo(A);
         }
 
         @Test
@@ -178,7 +178,7 @@ public class PrimaryDecisionTest {
             replica(A, "hb", B);
             primary(B, "hb", "other");
 
-            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
+            assertThat(decide(AcceptedPrimary.NONE, SOON).primary()).isEqualTo(B);
         }
     }
 
@@ -190,7 +190,7 @@ public class PrimaryDecisionTest {
             says(A, 5);
             primary(A, "h2", "h");
 
-            assertThat(decide(A_IN_5, SOON)).isEqualTo(new PrimaryBelief(A, false, "h2", 5, SOON, Set.of()));
+            assertThat(decide(A_IN_5, SOON)).isEqualTo(new AcceptedPrimary(A, false, "h2", 5, SOON, Set.of()));
         }
 
         @Test
@@ -201,7 +201,7 @@ public class PrimaryDecisionTest {
             primary(A, "h", null);
             primary(B, "hb", "h");
 
-            PrimaryBelief after = decide(A_IN_5, SOON);
+            AcceptedPrimary after = decide(A_IN_5, SOON);
 
             assertThat(after.primary()).isEqualTo(B);
             assertThat(after.epoch()).isEqualTo(6);
@@ -250,7 +250,7 @@ public class PrimaryDecisionTest {
 
         @Test
         void a_belated_announcement_of_the_last_but_one_failover_changes_nothing() {
-            PrimaryBelief c = new PrimaryBelief(C, false, "hc", 5, 1000, Set.of());
+            AcceptedPrimary c = new AcceptedPrimary(C, false, "hc", 5, 1000, Set.of());
             histories.continues("hc", "hb", 10);
             says(B, 6);
             says(B, 6);
@@ -286,8 +286,8 @@ public class PrimaryDecisionTest {
             primary(A, "h", null, 1900);
             primary(B, "hb", "h", 1500, 1800);
 
-            PrimaryBelief after = decide(A_IN_5, SOON);
-            assertThat(after.strays()).containsExactly("hb");
+            AcceptedPrimary after = decide(A_IN_5, SOON);
+            assertThat(after.detachedHistories()).containsExactly("hb");
 
             silent(A, "h");
             assertThat(decide(after, SOON + 1).primary()).isEqualTo(A);
@@ -298,7 +298,7 @@ public class PrimaryDecisionTest {
             primary(A, "h", null, 1700);
             primary(B, "hb", "h", 1900, 1800);
 
-            assertThat(decide(A_IN_5, SOON).strays()).isEmpty();
+            assertThat(decide(A_IN_5, SOON).detachedHistories()).isEmpty();
         }
     }
 
@@ -325,7 +325,7 @@ public class PrimaryDecisionTest {
             silent(A, "h");
             primary(B, "hb", "h");
 
-            PrimaryBelief after = decide(A_IN_5, SOON);
+            AcceptedPrimary after = decide(A_IN_5, SOON);
 
             assertThat(after.primary()).isEqualTo(B);
             assertThat(after.epoch())
@@ -406,7 +406,7 @@ public class PrimaryDecisionTest {
             primary(B, "hx", null);
 
             assertThat(decide(A_IN_5, LATE - 1).primary()).isEqualTo(A);
-            assertThat(decide(A_IN_5, LATE)).isEqualTo(new PrimaryBelief(B, false, "hx", 1, LATE, Set.of()));
+            assertThat(decide(A_IN_5, LATE)).isEqualTo(new AcceptedPrimary(B, false, "hx", 1, LATE, Set.of()));
         }
     }
 
@@ -418,26 +418,26 @@ public class PrimaryDecisionTest {
             replica(A, "h", B);
             replica(B, "h", A);
 
-            PrimaryBelief after = decide(A_IN_5, SOON);
+            AcceptedPrimary after = decide(A_IN_5, SOON);
 
-            assertThat(after.usable()).isNull();
+            assertThat(after.writableAddress()).isNull();
             assertThat(after.primary()).isEqualTo(A);
             assertThat(after.history()).isEqualTo("h");
         }
 
         @Test
         void it_is_not_taken_back_by_falling_silent() {
-            PrimaryBelief demoted = A_IN_5.asDemoted();
+            AcceptedPrimary demoted = A_IN_5.asDemoted();
             silent(A, "h");
 
-            assertThat(decide(demoted, SOON).usable()).isNull();
+            assertThat(decide(demoted, SOON).writableAddress()).isNull();
         }
 
         @Test
         void it_is_taken_back_when_it_is_promoted_again() {
             primary(A, "h2", "h");
 
-            assertThat(decide(A_IN_5.asDemoted(), SOON).usable()).isEqualTo(A);
+            assertThat(decide(A_IN_5.asDemoted(), SOON).writableAddress()).isEqualTo(A);
         }
 
         @Test
@@ -458,7 +458,7 @@ public class PrimaryDecisionTest {
 
         @Test
         void the_primary_that_it_follows_is_taken_even_if_that_was_a_stray() {
-            PrimaryBelief withStray = new PrimaryBelief(A, false, "h", 5, 1000, Set.of("hb"));
+            AcceptedPrimary withStray = new AcceptedPrimary(A, false, "h", 5, 1000, Set.of("hb"));
             replica(A, "h", B);
             primary(B, "hb", "h");
 
@@ -467,10 +467,10 @@ public class PrimaryDecisionTest {
 
         @Test
         void the_primary_that_it_follows_by_a_name_that_means_nothing_here_says_so_itself() {
-            PrimaryBelief withStray = new PrimaryBelief(A, false, "h", 5, 1000, Set.of("hb"));
+            AcceptedPrimary withStray = new AcceptedPrimary(A, false, "h", 5, 1000, Set.of("hb"));
             replica(A, "h", new NodeAddress("redis-2", 6379));
             primary(B, "hb", "h");
-            assertThat(decide(withStray, SOON).usable()).isNull();
+            assertThat(decide(withStray, SOON).writableAddress()).isNull();
 
             ReplicationInfo told = info(Role.PRIMARY, "hb", "h", 100, null);
             nodes.put(B, sight(B, listing(told, A), true, 1500, 1500));
@@ -479,12 +479,12 @@ public class PrimaryDecisionTest {
 
         @Test
         void a_stray_that_it_does_not_follow_is_not_taken() {
-            PrimaryBelief withStray = new PrimaryBelief(A, false, "h", 5, 1000, Set.of("hb"));
+            AcceptedPrimary withStray = new AcceptedPrimary(A, false, "h", 5, 1000, Set.of("hb"));
             replica(A, "h", C);
             primary(B, "hb", "h");
             replica(C, "h", A);
 
-            assertThat(decide(withStray, SOON).usable()).isNull();
+            assertThat(decide(withStray, SOON).writableAddress()).isNull();
         }
 
         @Test
@@ -492,14 +492,14 @@ public class PrimaryDecisionTest {
             replica(A, "h", B);
             primary(B, "hx", null);
 
-            assertThat(decide(A_IN_5, SOON).usable()).isNull();
+            assertThat(decide(A_IN_5, SOON).writableAddress()).isNull();
         }
     }
 
     @Test
     void the_dead_primary_that_comes_back_and_calls_itself_primary_is_not_taken_back() {
         histories.continues("hb", "h", 100);
-        PrimaryBelief bInSix = new PrimaryBelief(B, false, "hb", 6, 1000, Set.of());
+        AcceptedPrimary bInSix = new AcceptedPrimary(B, false, "hb", 6, 1000, Set.of());
         says(A, 5);
         says(B, 6);
         says(B, 6);
@@ -515,14 +515,14 @@ public class PrimaryDecisionTest {
     @Test
     void a_decision_for_another_node_says_why_and_any_other_does_not() {
         silent(A, "h");
-        assertThat(PrimaryDecision.of(A_IN_5, evidence(), SOON).why()).isNull();
+        assertThat(PrimaryDecision.of(A_IN_5, evidence(), SOON).changeReason()).isNull();
 
         primary(B, "hb", "h");
-        assertThat(PrimaryDecision.of(A_IN_5, evidence(), SOON).why()).contains("continues");
+        assertThat(PrimaryDecision.of(A_IN_5, evidence(), SOON).changeReason()).contains("continues");
     }
 
-    private PrimaryBelief decide(PrimaryBelief before, long now) {
-        return PrimaryDecision.of(before, evidence(), now).belief();
+    private AcceptedPrimary decide(AcceptedPrimary before, long now) {
+        return PrimaryDecision.of(before, evidence(), now).accepted();
     }
 
     @Test
@@ -535,13 +535,13 @@ public class PrimaryDecisionTest {
         assertThat(decide(A_IN_5, SOON).primary()).isEqualTo(B);
     }
 
-    private Evidence evidence() {
+    private ShardObservations evidence() {
         for (NodeState node : nodes.values()) {
             if (node.info() != null) {
                 histories.learn(node.info());
             }
         }
-        return new Evidence(nodes, words, known, false, settled, histories);
+        return new ShardObservations(nodes, words, known, false, settled, histories);
     }
 
     private void says(NodeAddress primary, long epoch) {

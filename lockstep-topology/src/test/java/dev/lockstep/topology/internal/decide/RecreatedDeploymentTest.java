@@ -21,8 +21,8 @@ class RecreatedDeploymentTest {
 
     private static final NodeAddress A = new NodeAddress("a", 1);
     private static final NodeAddress B = new NodeAddress("b", 2);
-    private static final PrimaryBelief A_IN_5 = new PrimaryBelief(A, false, "h", 5, 1000, Set.of());
-    private static final long LATE = 1000 + PrimaryDecision.PATIENCE;
+    private static final AcceptedPrimary A_IN_5 = new AcceptedPrimary(A, false, "h", 5, 1000, Set.of());
+    private static final long LATE = 1000 + PrimaryDecision.GRACE_PERIOD_NANOS;
 
     private final HistoryGraph histories = new HistoryGraph();
     private final Map<NodeAddress, NodeState> nodes = new HashMap<>();
@@ -39,16 +39,16 @@ class RecreatedDeploymentTest {
         nodes.put(node, PrimaryDecisionTest.sight(node, info, answers, 1500, 1500));
     }
 
-    private PrimaryBelief decide(long now) {
+    private AcceptedPrimary decide(long now) {
         List<NamedPrimary> words = List.of(new NamedPrimary(B, 0));
-        return PrimaryDecision.of(A_IN_5, new Evidence(nodes, words, 3, strangers, true, histories), now)
-                .belief();
+        return PrimaryDecision.of(A_IN_5, new ShardObservations(nodes, words, 3, strangers, true, histories), now)
+                .accepted();
     }
 
     @Test
     void one_sentinel_of_the_new_group_is_enough_when_the_old_primary_stays_away() {
         assertThat(decide(LATE - 1).primary()).isEqualTo(A);
-        assertThat(decide(LATE)).isEqualTo(new PrimaryBelief(B, false, "other", 0, LATE, Set.of()));
+        assertThat(decide(LATE)).isEqualTo(new AcceptedPrimary(B, false, "other", 0, LATE, Set.of()));
     }
 
     @Test

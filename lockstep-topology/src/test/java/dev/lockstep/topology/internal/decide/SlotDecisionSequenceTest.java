@@ -41,7 +41,7 @@ class SlotDecisionSequenceTest {
     void no_slot_goes_back_to_an_older_claim(long seed) {
         World world = new World(new Random(seed));
         SlotDecision decision = SlotDecision.NONE;
-        ShardRoster roster = ShardRoster.NONE;
+        ShardLayout roster = ShardLayout.NONE;
         for (int step = 0; step < 200; step++) {
             world.happen();
             SlotDecision next = SlotDecision.of(decision, world.heard(), Set.of());
@@ -60,12 +60,12 @@ class SlotDecisionSequenceTest {
                 }
             }
             decision = next;
-            roster = ShardRoster.of(roster, decision);
+            roster = ShardLayout.of(roster, decision);
             check(roster, decision);
         }
         world.calm();
         decision = SlotDecision.of(decision, world.heard(), Set.of());
-        roster = ShardRoster.of(roster, decision);
+        roster = ShardLayout.of(roster, decision);
         check(roster, decision);
         for (int part = 0; part < PARTS; part++) {
             SlotMap.Claim claim = decision.slots().claim(part * 1024);
@@ -73,24 +73,24 @@ class SlotDecisionSequenceTest {
                     .as("part %d of seed %d", part, seed)
                     .isEqualTo(world.owners[part]);
         }
-        for (ShardRoster.Seat seat : roster.seats()) {
+        for (ShardLayout.ShardEntry seat : roster.shards()) {
             for (String member : seat.members()) {
                 Server server = world.servers.get(member);
                 assertThat(server.follows == null ? member : server.follows)
                         .as("%s of seed %d", roster, seed)
-                        .isEqualTo(seat.claimant());
+                        .isEqualTo(seat.ownerId());
             }
         }
     }
 
-    private static void check(ShardRoster roster, SlotDecision decision) {
+    private static void check(ShardLayout roster, SlotDecision decision) {
         Set<String> claimants = new HashSet<>();
         Set<String> names = new HashSet<>();
         Set<String> members = new HashSet<>();
-        for (ShardRoster.Seat seat : roster.seats()) {
-            assertThat(claimants.add(seat.claimant())).isTrue();
+        for (ShardLayout.ShardEntry seat : roster.shards()) {
+            assertThat(claimants.add(seat.ownerId())).isTrue();
             assertThat(names.add(seat.name())).isTrue();
-            assertThat(seat.members()).contains(seat.claimant());
+            assertThat(seat.members()).contains(seat.ownerId());
             seat.members().forEach(member -> assertThat(members.add(member)).isTrue());
         }
         assertThat(claimants).containsAll(decision.slots().byOwner().keySet());

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class SlotDecisionTest {
 
     private SlotDecision decision = SlotDecision.NONE;
-    private ShardRoster roster = ShardRoster.NONE;
+    private ShardLayout roster = ShardLayout.NONE;
     private long now;
 
     /** {@code a 5 0-99}: a primary in an epoch, with slots; {@code a1 5 >a}: a replica. The first line is the teller's. */
@@ -58,7 +58,7 @@ class SlotDecisionTest {
 
     private void hear(ClusterReply... words) {
         decision = SlotDecision.of(decision, List.of(words), Set.of());
-        roster = ShardRoster.of(roster, decision);
+        roster = ShardLayout.of(roster, decision);
     }
 
     private @Nullable String owner(int slot) {
@@ -67,11 +67,12 @@ class SlotDecisionTest {
     }
 
     private Map<String, String> shards() {
-        return roster.seats().stream().collect(Collectors.toMap(ShardRoster.Seat::name, ShardRoster.Seat::claimant));
+        return roster.shards().stream()
+                .collect(Collectors.toMap(ShardLayout.ShardEntry::name, ShardLayout.ShardEntry::ownerId));
     }
 
     private Set<String> members(String name) {
-        return roster.seats().stream()
+        return roster.shards().stream()
                 .filter(seat -> seat.name().equals(name))
                 .findFirst()
                 .orElseThrow()
@@ -93,7 +94,7 @@ class SlotDecisionTest {
         assertThat(owner(0)).isEqualTo("a");
         assertThat(owner(199)).isEqualTo("b");
         assertThat(owner(200)).isNull();
-        assertThat(decision.informed()).isTrue();
+        assertThat(decision.majorityReplied()).isTrue();
         assertThat(shards()).containsOnly(Map.entry("a", "a"), Map.entry("b", "b"));
         assertThat(members("a")).containsExactlyInAnyOrder("a", "a1");
     }
@@ -104,7 +105,7 @@ class SlotDecisionTest {
 
         assertThat(shards()).containsOnly(Map.entry("a", "a"), Map.entry("b", "b"));
         assertThat(members("b")).containsExactlyInAnyOrder("b", "b1");
-        assertThat(decision.informed()).isFalse();
+        assertThat(decision.majorityReplied()).isFalse();
     }
 
     @Test
@@ -209,7 +210,7 @@ class SlotDecisionTest {
         start();
         hear(word("y 1 0-16383"));
 
-        assertThat(decision.informed()).isTrue();
+        assertThat(decision.majorityReplied()).isTrue();
         assertThat(owner(0)).isEqualTo("y");
         assertThat(shards()).containsOnly(Map.entry("y", "y"));
     }
@@ -297,7 +298,7 @@ class SlotDecisionTest {
 
     @Test
     void a_node_that_does_not_know_its_address_is_where_it_was_asked() {
-        ClusterNode own = node("a 1 0-99", true).at(null, null);
+        ClusterNode own = node("a 1 0-99", true).withAddresses(null, null);
         hear(asked("seed", own));
         assertThat(place("a")).isEqualTo(address("seed"));
 
@@ -310,7 +311,7 @@ class SlotDecisionTest {
     @Test
     void a_node_stays_where_it_is_reached_until_nobody_answers_there() {
         hear(word("b 2 100-199", "a 1 0-99"));
-        ClusterNode moved = node("a 1 0-99", false).at(address("new"), null);
+        ClusterNode moved = node("a 1 0-99", false).withAddresses(address("new"), null);
         ClusterReply others = asked("b", node("b 2 100-199", true), moved);
         hear(others);
         assertThat(place("a")).isEqualTo(address("a"));
@@ -322,9 +323,9 @@ class SlotDecisionTest {
     @Test
     void a_node_is_looked_for_elsewhere_when_another_one_answers_at_its_address() {
         hear(word("b 2 100-199", "a 1 0-99"));
-        ClusterNode a = node("a 1 0-99", true).at(address("b"), null);
-        ClusterNode b = node("b 2 100-199", true).at(address("a"), null);
-        hear(asked("a", b, a.hearsay()), asked("b", a, b.hearsay()));
+        ClusterNode a = node("a 1 0-99", true).withAddresses(address("b"), null);
+        ClusterNode b = node("b 2 100-199", true).withAddresses(address("a"), null);
+        hear(asked("a", b, a.withoutMyselfFlag()), asked("b", a, b.withoutMyselfFlag()));
 
         assertThat(place("b")).isEqualTo(address("a"));
         assertThat(place("a")).isEqualTo(address("b"));
@@ -332,7 +333,7 @@ class SlotDecisionTest {
 
     @Test
     void a_node_whose_name_leads_nowhere_is_where_it_answers() {
-        ClusterNode own = node("a 1 0-99", true).at(address("name"), address("ip"));
+        ClusterNode own = node("a 1 0-99", true).withAddresses(address("name"), address("ip"));
         hear(asked("seed", own));
         assertThat(place("a")).isEqualTo(address("name"));
 

@@ -12,27 +12,27 @@ class DiagnosisTest {
 
     @Test
     void a_loopback_address_from_another_machine_leads_nowhere() {
-        assertThat(Diagnosis.elsewhere(LOOPBACK, SENTINEL, true))
+        assertThat(Diagnosis.unreachablePrimaryAdvice(LOOPBACK, SENTINEL, true))
                 .contains(
                         "sentinel 10.77.0.1:26379 names this address",
                         "cannot be reached from here",
                         "by an address that clients reach",
                         "addressTranslation=127.0.0.1=10.77.0.1 ")
                 .doesNotContain("try again");
-        assertThat(Diagnosis.elsewhere(new NodeAddress("::1", 6379), SENTINEL, false))
+        assertThat(Diagnosis.unreachablePrimaryAdvice(new NodeAddress("::1", 6379), SENTINEL, false))
                 .contains("addressTranslation=[::1]=10.77.0.1 ");
     }
 
     @Test
     void an_address_that_only_the_sentinel_reaches_may_be_one_of_another_network() {
-        assertThat(Diagnosis.elsewhere(new NodeAddress("172.17.0.3", 6379), SENTINEL, true))
+        assertThat(Diagnosis.unreachablePrimaryAdvice(new NodeAddress("172.17.0.3", 6379), SENTINEL, true))
                 .contains("try again in some seconds", "sentinel 10.77.0.1:26379 names", "addressTranslation");
     }
 
     @Test
     void a_primary_that_its_sentinel_misses_too_is_dead() {
         NodeAddress local = new NodeAddress("127.0.0.1", 26379);
-        assertThat(Diagnosis.elsewhere(LOOPBACK, local, false))
+        assertThat(Diagnosis.unreachablePrimaryAdvice(LOOPBACK, local, false))
                 .endsWith("try again in some seconds")
                 .doesNotContain("addressTranslation");
     }

@@ -16,10 +16,10 @@ class AclRulesTest {
 
     @Test
     void the_last_rule_that_concerns_it_counts() {
-        assertThat(AclRules.allowPsync(USERS, "default")).isTrue();
-        assertThat(AclRules.allowPsync(USERS, "copier")).isTrue();
-        assertThat(AclRules.allowPsync(USERS, "reader")).isFalse();
-        assertThat(AclRules.allowPsync(USERS, "app")).isFalse();
-        assertThat(AclRules.allowPsync(USERS, "somebody else")).isTrue();
+        assertThat(AclRules.isPsyncAllowed(USERS, "default")).isTrue();
+        assertThat(AclRules.isPsyncAllowed(USERS, "copier")).isTrue();
+        assertThat(AclRules.isPsyncAllowed(USERS, "reader")).isFalse();
+        assertThat(AclRules.isPsyncAllowed(USERS, "app")).isFalse();
+        assertThat(AclRules.isPsyncAllowed(USERS, "somebody else")).isTrue();
     }
 }

@@ -80,7 +80,7 @@ class SwitchoverDecisionTest {
 
     private SwitchoverDecision decide(NodeAddress wanted) {
         return SwitchoverDecision.of(
-                new GroupState(
+                new SentinelGroupSnapshot(
                         "mymaster",
                         A,
                         told,
@@ -107,7 +107,7 @@ class SwitchoverDecisionTest {
         assertThat(decision.sentinel()).isEqualTo(new NodeAddress("s", 1));
         assertThat(decision.candidates()).containsExactly(B, C);
         assertThat(decision.priorities()).isEmpty();
-        assertThat(decision.changes()).isEmpty();
+        assertThat(decision.priorityChanges()).isEmpty();
     }
 
     @Test
@@ -116,7 +116,7 @@ class SwitchoverDecisionTest {
             SwitchoverDecision decision = decide(name);
             assertThat(decision.target()).isEqualTo(C);
             assertThat(decision.priorities()).isEqualTo(Map.of(B, 100, C, 100));
-            assertThat(decision.changes()).isEqualTo(Map.of(C, 99));
+            assertThat(decision.priorityChanges()).isEqualTo(Map.of(C, 99));
         }
     }
 
@@ -134,7 +134,7 @@ class SwitchoverDecisionTest {
         refuses(B, "replica c:1 has lost its link");
         told.put(C, replica("other", 1000, "up", 100));
         refuses(null, "replica c:1 is in another history", "other@1000", "h@1000");
-        told.put(A, primary(1000 + ReplicaCheck.FAR_BEHIND));
+        told.put(A, primary(1000 + ReplicaCheck.MAX_LAG_BYTES));
         told.put(C, replica(999, 100));
         refuses(null, "replica c:1 is 16 MiB behind");
         told.put(C, primary(1000));

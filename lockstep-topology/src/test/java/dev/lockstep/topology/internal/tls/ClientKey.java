@@ -89,8 +89,8 @@ public final class ClientKey {
         byte[] whole = Der.element(
                 Der.SEQUENCE,
                 Der.element(Der.INTEGER, parts.next()),
-                Der.element(Der.OCTETS, parts.next()),
-                Der.element(Der.FIRST_OPTION, curve));
+                Der.element(Der.OCTET_STRING, parts.next()),
+                Der.element(Der.CONTEXT_TAG_0, curve));
         return write("old", pem("EC PARAMETERS", curve) + pem("EC PRIVATE KEY", whole));
     }
 
@@ -108,7 +108,9 @@ public final class ClientKey {
                 : Der.element(Der.SEQUENCE, PBES2, parameters);
         return write(
                 "encrypted",
-                pem("ENCRYPTED PRIVATE KEY", Der.element(Der.SEQUENCE, about, Der.element(Der.OCTETS, encrypted))));
+                pem(
+                        "ENCRYPTED PRIVATE KEY",
+                        Der.element(Der.SEQUENCE, about, Der.element(Der.OCTET_STRING, encrypted))));
     }
 
     /** The certificate and the key in one file. */

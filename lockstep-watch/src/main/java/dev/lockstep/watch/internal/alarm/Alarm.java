@@ -10,11 +10,13 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The facts that a receiver gets when a finding appears or is gone, or when something has happened.
+ * A notification that a finding (a detected problem) has appeared or ended, or that an event such as a failover has happened. Serialized as
+ * JSON.
  *
- * @param status {@code firing} or {@code resolved}, as Prometheus says; or {@code event}, which no other alarm follows
- * @param name of the deployment, the copy or the backup
- * @param summary one line for people
+ * @param status {@code firing} or {@code resolved}, as in Prometheus; or {@code event}, which is never resolved
+ * @param name the monitored deployment, copy or backup
+ * @param summary one human-readable line
+ * @param finding the problem; its {@code seen} text describes what was observed
  */
 public record Alarm(int schemaVersion, Instant at, String status, String name, String summary, Issue finding) {
 
@@ -24,67 +26,73 @@ public record Alarm(int schemaVersion, Instant at, String status, String name, S
     static final String TEST = "test";
 
     public Alarm {
-        Json.required(at, status, name, summary, finding);
+        Json.requireFields(at, status, name, summary, finding);
     }
 
     /** The alarms for a change of findings. A warning that becomes an error fires again, and is not resolved. */
-    static List<Alarm> between(String name, List<Issue> before, List<Issue> after, Severity least, long now) {
-        return between(name, before, after, List.of(), least, now);
+    static List<Alarm> forChanges(
+            String name, List<Issue> before, List<Issue> after, Severity minSeverity, long nowMillis) {
+        return forChanges(name, before, after, List.of(), minSeverity, nowMillis);
     }
 
-    /** @param accepted findings that still hold, but have left the list */
-    static List<Alarm> between(
-            String name, List<Issue> before, List<Issue> after, List<Issue> accepted, Severity least, long now) {
+    /** @param accepted findings that are still active, but missing from {@code after} because the user has accepted them */
+    static List<Alarm> forChanges(
+            String name,
+            List<Issue> before,
+            List<Issue> after,
+            List<Issue> accepted,
+            Severity minSeverity,
+            long nowMillis) {
         List<Alarm> alarms = new ArrayList<>();
-        for (Issue issue : onlyIn(after, before, least)) {
-            alarms.add(of(now, FIRING, name, issue.severity(), issue, issue.seen()));
+        for (Issue issue : onlyIn(after, before, minSeverity)) {
+            alarms.add(of(nowMillis, FIRING, name, issue.severity(), issue, issue.seen()));
         }
-        for (Issue issue : onlyIn(before, after, least)) {
-            boolean goesOn =
-                    after.stream().anyMatch(other -> other.level().compareTo(least) >= 0 && same(issue, other));
-            if (!goesOn) {
-                alarms.add(end(name, issue, accepted, now));
+        for (Issue issue : onlyIn(before, after, minSeverity)) {
+            boolean stillActive = after.stream()
+                    .anyMatch(other -> other.level().compareTo(minSeverity) >= 0 && isSameSubject(issue, other));
+            if (!stillActive) {
+                alarms.add(resolved(name, issue, accepted, nowMillis));
             }
         }
         return alarms;
     }
 
-    private static List<Issue> onlyIn(List<Issue> some, List<Issue> others, Severity least) {
+    private static List<Issue> onlyIn(List<Issue> issues, List<Issue> others, Severity minSeverity) {
         Set<List<String>> known = others.stream().map(Issue::identity).collect(Collectors.toSet());
-        return some.stream()
-                .filter(issue -> issue.level().compareTo(least) >= 0 && !known.contains(issue.identity()))
+        return issues.stream()
+                .filter(issue -> issue.level().compareTo(minSeverity) >= 0 && !known.contains(issue.identity()))
                 .toList();
     }
 
     /** Whether both are about the same thing, whatever their severity. */
-    static boolean same(Issue one, Issue other) {
+    static boolean isSameSubject(Issue one, Issue other) {
         return one.code().equals(other.code()) && one.where().equals(other.where());
     }
 
-    private static Alarm end(String name, Issue issue, List<Issue> accepted, long now) {
+    private static Alarm resolved(String name, Issue issue, List<Issue> accepted, long nowMillis) {
         if (accepted.stream().anyMatch(other -> other.identity().equals(issue.identity()))) {
-            return of(now, RESOLVED, name, "accepted", issue, issue.seen());
+            return of(nowMillis, RESOLVED, name, "accepted", issue, issue.seen());
         }
         return issue.isLoss()
                 ? of(
-                        now,
+                        nowMillis,
                         RESOLVED,
                         name,
                         "expired",
                         issue,
                         "this alarm ends, which does not mean that the data is back: " + issue.seen())
-                : of(now, RESOLVED, name, RESOLVED, issue, issue.seen());
+                : of(nowMillis, RESOLVED, name, RESOLVED, issue, issue.seen());
     }
 
-    static Alarm unwatched(String name, Issue issue, long now) {
-        return of(now, RESOLVED, name, "not watched any more", issue, issue.seen());
+    static Alarm unwatched(String name, Issue issue, long nowMillis) {
+        return of(nowMillis, RESOLVED, name, "not watched any more", issue, issue.seen());
     }
 
-    static Alarm event(String name, Issue issue, long now) {
-        return of(now, EVENT, name, issue.severity(), issue, issue.seen());
+    static Alarm event(String name, Issue issue, long nowMillis) {
+        return of(nowMillis, EVENT, name, issue.severity(), issue, issue.seen());
     }
 
-    static Alarm test(long now) {
+    static Alarm test(long nowMillis) {
         String seen = "this is a test, and nothing is wrong";
         Issue issue = new Issue(
                 TEST,
@@ -95,25 +103,26 @@ public record Alarm(int schemaVersion, Instant at, String status, String name, S
                 seen,
                 "Alarms arrive here",
                 "Nothing to do",
-                Instant.ofEpochMilli(now));
-        return of(now, EVENT, "lockstep", TEST, issue, seen);
+                Instant.ofEpochMilli(nowMillis));
+        return of(nowMillis, EVENT, "lockstep", TEST, issue, seen);
     }
 
-    private static Alarm of(long now, String status, String name, String word, Issue issue, String text) {
-        String summary = "[" + word + "] " + name + ": " + issue.code() + " at " + issue.where() + ": " + text;
-        return new Alarm(1, Instant.ofEpochMilli(now), status, name, summary.replaceAll("\\p{Cntrl}+", " "), issue);
+    private static Alarm of(long nowMillis, String status, String name, String label, Issue issue, String text) {
+        String summary = "[" + label + "] " + name + ": " + issue.code() + " at " + issue.where() + ": " + text;
+        return new Alarm(
+                1, Instant.ofEpochMilli(nowMillis), status, name, summary.replaceAll("\\p{Cntrl}+", " "), issue);
     }
 
-    boolean has(String wanted) {
+    boolean hasStatus(String wanted) {
         return status.equals(wanted);
     }
 
     /** The same for the alarms of one finding, and another one for each event. */
-    List<String> key() {
+    List<String> dedupKey() {
         return List.of(
                 name,
                 finding.code(),
                 finding.where(),
-                has(EVENT) ? finding.since().toString() : "");
+                hasStatus(EVENT) ? finding.since().toString() : "");
     }
 }

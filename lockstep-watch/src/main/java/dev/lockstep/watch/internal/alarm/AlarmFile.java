@@ -2,8 +2,8 @@ package dev.lockstep.watch.internal.alarm;
 
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
+import dev.lockstep.watch.internal.io.AtomicJsonFile;
 import dev.lockstep.watch.internal.io.Json;
-import dev.lockstep.watch.internal.io.WholeFile;
 import dev.lockstep.watch.internal.model.AlarmView;
 import dev.lockstep.watch.internal.model.Issue;
 import java.io.IOException;
@@ -18,19 +18,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
 
-/** The file in the folder of the history that keeps alarms over a restart. It is replaced whole, and names receivers without secrets. */
+/** Persists the alarm state across restarts, in {@code alarms.json}. The file is replaced atomically, and contains no secrets. */
 public final class AlarmFile {
 
-    static final int FORMAT = 1;
+    static final int FORMAT_VERSION = 1;
 
     private static final Logger LOG = LoggerFactory.getLogger(AlarmFile.class);
 
-    /** What the file holds. */
+    /**
+     * The file's JSON.
+     *
+     * @param findings the active findings that raise alarms, by monitored name
+     * @param receivers each receiver's queue, by receiver name
+     * @param held the findings that are delayed because a failover may explain them, by monitored name
+     * @param log the latest completed deliveries
+     */
     public record Content(
             int format,
             Map<String, List<Issue>> findings,
             Map<String, Outbox.Saved> receivers,
-            Map<String, Folding.Saved> held,
+            Map<String, FailoverAlarmGrouper.Saved> held,
             List<AlarmView.Delivery> log) {
         public Content {
             findings = Map.copyOf(findings);
@@ -48,40 +55,40 @@ public final class AlarmFile {
         file = folder.resolve("alarms.json");
     }
 
-    /** Null if there is none. One that cannot be used is set aside, since a monitor that does not start helps nobody. */
+    /** Null if there is no file. An unusable file is renamed and treated as empty, so that monitoring still starts. */
     public @Nullable Content load() {
-        String why;
+        String reason;
         try {
             Content content = Json.MAPPER.readValue(Files.readAllBytes(file), Content.class);
-            if (content != null && content.format == FORMAT) {
+            if (content != null && content.format == FORMAT_VERSION) {
                 return content;
             }
-            why = "it has the format of another release";
+            reason = "it has the format of another release";
         } catch (NoSuchFileException none) {
             return null;
         } catch (IOException | JacksonException e) {
-            why = e instanceof IOException ? e.toString() : "it is damaged";
+            reason = e instanceof IOException ? e.toString() : "it is damaged";
         }
-        LOG.warn("Cannot use {} ({}). Alarms that waited are lost, and those that hold are sent again", file, why);
+        LOG.warn("Cannot use {} ({}). Alarms that waited are lost, and those that hold are sent again", file, reason);
         try {
             Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
         } catch (IOException e) {
             LOG.debug("{} stays until it is replaced", file, e);
         }
-        return new Content(FORMAT, Map.of(), Map.of(), Map.of(), List.of());
+        return new Content(FORMAT_VERSION, Map.of(), Map.of(), Map.of(), List.of());
     }
 
     /**
-     * Returns whether it worked, and logs a failure once: a full disk must not stop the alarms.
+     * Returns whether it succeeded, and logs a failure once: a full disk must not stop the alarms.
      *
-     * @param content is asked only when it is this caller's turn, so that no older content replaces a newer one
+     * @param content evaluated under the lock, so that older content never replaces newer
      */
     synchronized boolean save(Supplier<Content> content) {
         if (closed) {
             return true;
         }
         try {
-            WholeFile.replace(file, content.get());
+            AtomicJsonFile.replace(file, content.get());
             failing = false;
         } catch (IOException e) {
             if (!failing && !Thread.currentThread().isInterrupted()) {

@@ -8,34 +8,36 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** A command or an address of the user's that takes alarms. */
+/** A user-configured destination of alarms: a shell command or a webhook. */
 public interface AlarmReceiver {
 
     Duration TIMEOUT = Duration.ofSeconds(30);
 
-    /** For people, without a secret. */
+    /** A display name, without secrets. */
     String name();
 
-    AlarmForm form();
+    AlarmFormat format();
 
     /**
      * Hands over one message.
      *
-     * @param alarms as many as {@link AlarmForm#fit} allows
+     * @param alarms as many as {@link AlarmFormat#batchSize} allows
      * @throws IOException says why the receiver did not take it, without a secret
      */
-    void deliver(List<Alarm> alarms, long now) throws IOException, InterruptedException;
+    void deliver(List<Alarm> alarms, long nowMillis) throws IOException, InterruptedException;
 
-    /** Whether a second attempt could do harm. */
-    default boolean triesOnce() {
+    /** Whether a failed delivery must not be retried, because a second attempt could do harm. */
+    default boolean isAtMostOnce() {
         return false;
     }
 
-    /** A line for {@code sh}. The facts are on its standard input and in variables, and never become part of the line. */
+    /**
+     * Runs a command line with {@code sh}. The alarm is passed on standard input and in environment variables, never in the line itself.
+     */
     record Command(String line) implements AlarmReceiver {
 
         /** Linux refuses to start a program with a much longer variable. */
-        private static final int LONGEST_VARIABLE = 10_000;
+        private static final int MAX_VARIABLE_LENGTH = 10_000;
 
         @Override
         public String name() {
@@ -43,17 +45,17 @@ public interface AlarmReceiver {
         }
 
         @Override
-        public AlarmForm form() {
-            return AlarmForm.JSON;
+        public AlarmFormat format() {
+            return AlarmFormat.JSON;
         }
 
         @Override
-        public boolean triesOnce() {
+        public boolean isAtMostOnce() {
             return true;
         }
 
         @Override
-        public void deliver(List<Alarm> alarms, long now) throws IOException, InterruptedException {
+        public void deliver(List<Alarm> alarms, long nowMillis) throws IOException, InterruptedException {
             Alarm alarm = alarms.get(0);
             ProcessBuilder builder = new ProcessBuilder("sh", "-c", line)
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
@@ -67,11 +69,11 @@ public interface AlarmReceiver {
                     .forEach((name, value) -> builder.environment()
                             .put(
                                     "LOCKSTEP_ALARM_" + name,
-                                    value.substring(0, Math.min(value.length(), LONGEST_VARIABLE))));
+                                    value.substring(0, Math.min(value.length(), MAX_VARIABLE_LENGTH))));
             Process process = builder.start();
             try {
                 // On another thread, because a command that reads nothing would block a long text beyond the timeout.
-                Thread input = new Thread(() -> feed(process, alarm), "lockstep-alarm-input");
+                Thread input = new Thread(() -> writeToStdin(process, alarm), "lockstep-alarm-input");
                 input.setDaemon(true);
                 input.start();
                 if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
@@ -82,13 +84,14 @@ public interface AlarmReceiver {
                 }
             } finally {
                 var children = process.descendants().toList();
-                // By its handle, because the process would wait to close its input while a child blocks the feed.
+                // Through the handle, because Process.destroyForcibly would block closing stdin while a child stalls
+                // the writer.
                 process.toHandle().destroyForcibly();
                 children.forEach(ProcessHandle::destroyForcibly);
             }
         }
 
-        private static void feed(Process process, Alarm alarm) {
+        private static void writeToStdin(Process process, Alarm alarm) {
             try (OutputStream input = process.getOutputStream()) {
                 input.write(Json.MAPPER.writeValueAsBytes(alarm));
                 input.write('\n');

@@ -7,30 +7,33 @@ import java.util.Locale;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Words a change of the primary, or an outage, as a finding, so that every receiver can read it. */
+/**
+ * Converts a change of primary or an outage into an {@link Alarm}, in the same shape as a detected problem, so that every receiver can
+ * handle it.
+ */
 final class EventAlarm {
 
-    private static final long LONG_OUTAGE = 5_000;
-    private static final Set<String> CHANGES = Set.of(Event.FAILOVER, Event.SWITCHOVER, Event.NEW_PROCESS);
+    private static final long LONG_OUTAGE_MILLIS = 5_000;
+    private static final Set<String> PRIMARY_CHANGE_KINDS = Set.of(Event.FAILOVER, Event.SWITCHOVER, Event.NEW_PROCESS);
 
     private EventAlarm() {}
 
     /** Null for an event that raises no alarm. */
-    static @Nullable Alarm of(String name, Event event, String shardLabel, long now) {
-        boolean lasted = event.outageMillis() != null && event.outageMillis() >= LONG_OUTAGE;
+    static @Nullable Alarm of(String name, Event event, String shardLabel, long nowMillis) {
+        boolean longOutage = event.outageMillis() != null && event.outageMillis() >= LONG_OUTAGE_MILLIS;
         boolean isOutage = event.kind().equals(Event.OUTAGE);
-        if (isOutage ? !lasted : !CHANGES.contains(event.kind())) {
+        if (isOutage ? !longOutage : !PRIMARY_CHANGE_KINDS.contains(event.kind())) {
             return null;
         }
         Issue issue = new Issue(
                 event.kind(),
-                lasted || event.lostBytes() != null ? "error" : "warn",
+                longOutage || event.lostBytes() != null ? "error" : "warn",
                 shardLabel,
                 event.shard(),
                 event.server(),
                 isOutage
-                        ? "the primary " + event.server() + " answers again. " + outage(event)
-                        : change(event) + ". " + outage(event) + ". " + loss(event),
+                        ? "the primary " + event.server() + " answers again. " + describeOutage(event)
+                        : describeChange(event) + ". " + describeOutage(event) + ". " + describeLoss(event),
                 isOutage
                         ? "No application could write in that time"
                         : "Writes that had not reached the new primary are lost",
@@ -39,10 +42,10 @@ final class EventAlarm {
                         : "See in the log of " + (isOutage ? event.server() : event.former())
                                 + " why it stopped, and that it runs again",
                 event.at());
-        return Alarm.event(name, issue, now);
+        return Alarm.event(name, issue, nowMillis);
     }
 
-    private static String change(Event event) {
+    private static String describeChange(Event event) {
         if (event.server().equals(event.former())) {
             return (event.kind().equals(Event.NEW_PROCESS) ? "after a failover or a restart, " : "")
                     + "another primary answers at " + event.server();
@@ -51,7 +54,7 @@ final class EventAlarm {
                 + (event.kind().equals(Event.FAILOVER) ? ", which stopped answering" : "");
     }
 
-    private static String outage(Event event) {
+    private static String describeOutage(Event event) {
         Long millis = event.outageMillis();
         return millis == null
                 ? "No outage was measured"
@@ -59,7 +62,7 @@ final class EventAlarm {
     }
 
     /** It never says that nothing is lost: watch does not see what the former primary took after its last answer. */
-    private static String loss(Event event) {
+    private static String describeLoss(Event event) {
         String kept = event.keptUntil() == null
                 ? null
                 : event.keptUntil().truncatedTo(ChronoUnit.SECONDS).toString();

@@ -20,33 +20,39 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What one receiver knows and is still to be told, and which message is next. It calls nobody, and time is an argument. */
+/**
+ * The alarm queue of one receiver (a webhook or command). It decides which message is next, with batching, backoff and retries, but does no
+ * I/O.
+ *
+ * <p>Alarms go out in order. If the receiver keeps rejecting one and accepts the next, the rejected one is <em>parked</em> and retried
+ * rarely. Firing alarms are repeated to Alertmanager, where they would otherwise expire.
+ */
 public final class Outbox {
 
-    static final int MOST_WAITING = 2_000;
-    static final long LONGEST_WAIT = 24 * 3_600_000L;
-    static final long REPEAT_EVERY = 30_000;
+    static final int MAX_QUEUED = 2_000;
+    static final long MAX_AGE_MILLIS = 24 * 3_600_000L;
+    static final long REPEAT_INTERVAL_MILLIS = 30_000;
 
     /** After so many refusals the next alarm is tried too. If that is taken, the fault lies with the first one. */
-    private static final int PATIENCE = 5;
+    private static final int FAILURE_THRESHOLD = 5;
 
-    private static final long LONGEST_BACKOFF = 30_000;
-    private static final long ASIDE_EVERY = 300_000;
+    private static final long MAX_BACKOFF_MILLIS = 30_000;
+    private static final long PARKED_RETRY_MILLIS = 300_000;
     private static final Logger LOG = LoggerFactory.getLogger(Outbox.class);
 
     /** A waiting alarm, as it is saved. */
     public record Waiting(
             Alarm alarm, int attempts, @Nullable String problem) {
         public Waiting {
-            Json.required(alarm);
+            Json.requireFields(alarm);
         }
     }
 
     /**
-     * What outlasts a restart.
+     * The persisted state.
      *
-     * @param raised the findings by name, as of the last alarm that was queued
-     * @param open the firing alarms that the receiver has taken
+     * @param raised the findings by monitored name, as of the last alarm that was queued
+     * @param open the firing alarms that the receiver has accepted
      */
     public record Saved(Map<String, List<Issue>> raised, List<Alarm> open, List<Waiting> waiting) {
         static final Saved EMPTY = new Saved(Map.of(), List.of(), List.of());
@@ -58,348 +64,351 @@ public final class Outbox {
         }
     }
 
-    /** A waiting alarm. */
-    static final class Letter {
+    static final class QueuedAlarm {
         private final Alarm alarm;
         private int attempts;
         private int refusals;
-        private long triedAt;
+        private long lastAttemptMillis;
         private @Nullable String problem;
-        private boolean counted;
+        private boolean countedAsFailed;
 
         /** The receiver refuses this one, and takes others. */
-        private boolean aside;
+        private boolean parked;
 
-        private Letter(Alarm alarm) {
+        private QueuedAlarm(Alarm alarm) {
             this.alarm = alarm;
         }
     }
 
     /**
-     * One message.
+     * One request to the receiver.
      *
-     * @param letters none if it only repeats what is firing
-     * @param overtaken the refused letter that it passes
+     * @param entries the queue entries that it delivers; empty if it only repeats firing alarms
+     * @param bypassed the rejected entry that it skips
      */
     record Message(
             List<Alarm> alarms,
-            List<Letter> letters,
-            @Nullable Letter overtaken) {}
+            List<QueuedAlarm> entries,
+            @Nullable QueuedAlarm bypassed) {}
 
     final String name;
     final AlarmReceiver receiver;
 
-    private final Consumer<Delivery> log;
-    private final Map<String, List<Issue>> raised;
-    private final Map<List<String>, Alarm> open = new LinkedHashMap<>();
-    private final List<Letter> letters = new ArrayList<>();
+    private final Consumer<Delivery> deliveryLog;
+    private final Map<String, List<Issue>> findingsByName;
+    private final Map<List<String>, Alarm> firingByKey = new LinkedHashMap<>();
+    private final List<QueuedAlarm> queue = new ArrayList<>();
 
-    private @Nullable Message underWay;
-    private @Nullable Letter toOvertake;
+    private @Nullable Message inFlight;
+    private @Nullable QueuedAlarm toBypass;
     private @Nullable String problem;
-    private int failuresInARow;
-    private long calledAt;
-    private long pause;
-    private long repeatedAt;
-    private long failed;
+    private int consecutiveFailures;
+    private long lastCallMillis;
+    private long delayMillis;
+    private long lastRepeatMillis;
+    private long failedCount;
 
-    /** @param log gets each delivery that is over */
-    Outbox(String name, AlarmReceiver receiver, Saved saved, Consumer<Delivery> log) {
+    /** @param deliveryLog gets each delivery that is over */
+    Outbox(String name, AlarmReceiver receiver, Saved saved, Consumer<Delivery> deliveryLog) {
         this.name = name;
         this.receiver = receiver;
-        this.log = log;
-        raised = new HashMap<>(saved.raised);
-        saved.open.forEach(alarm -> open.put(alarm.key(), alarm));
+        this.deliveryLog = deliveryLog;
+        findingsByName = new HashMap<>(saved.raised);
+        saved.open.forEach(alarm -> firingByKey.put(alarm.dedupKey(), alarm));
         for (Waiting each : saved.waiting) {
-            Letter letter = new Letter(each.alarm);
-            letter.attempts = each.attempts;
-            letter.problem = each.problem;
-            letters.add(letter);
+            QueuedAlarm entry = new QueuedAlarm(each.alarm);
+            entry.attempts = each.attempts;
+            entry.problem = each.problem;
+            queue.add(entry);
         }
     }
 
     Saved saved() {
         return new Saved(
-                raised,
-                List.copyOf(open.values()),
-                letters.stream()
-                        .filter(each -> !(receiver.triesOnce() && isUnderWay(each)))
+                findingsByName,
+                List.copyOf(firingByKey.values()),
+                queue.stream()
+                        .filter(each -> !(receiver.isAtMostOnce() && isInFlight(each)))
                         .map(each -> new Waiting(each.alarm, each.attempts, each.problem))
                         .toList());
     }
 
-    private List<Issue> raised(String of) {
-        return raised.getOrDefault(of, List.of());
+    private List<Issue> findingsOf(String monitoredName) {
+        return findingsByName.getOrDefault(monitoredName, List.of());
     }
 
-    /** Takes these findings as known to the receiver. */
-    void assume(String of, List<Issue> issues, long now) {
-        raised.put(of, issues);
-        Alarm.between(of, List.of(), issues, Severity.NOTE, now).forEach(alarm -> open.put(alarm.key(), alarm));
+    /** Records these findings as known to the receiver, without queueing alarms. */
+    void markAlreadySent(String monitoredName, List<Issue> issues, long nowMillis) {
+        findingsByName.put(monitoredName, issues);
+        Alarm.forChanges(monitoredName, List.of(), issues, Severity.NOTE, nowMillis)
+                .forEach(alarm -> firingByKey.put(alarm.dedupKey(), alarm));
     }
 
     /** Queues what has changed, and returns whether anything has. */
-    boolean follow(String of, List<Issue> issues, List<Issue> accepted, long now) {
-        List<Alarm> alarms = Alarm.between(of, raised(of), issues, accepted, Severity.NOTE, now);
-        raised.put(of, issues);
+    boolean updateFindings(String monitoredName, List<Issue> issues, List<Issue> accepted, long nowMillis) {
+        List<Alarm> alarms =
+                Alarm.forChanges(monitoredName, findingsOf(monitoredName), issues, accepted, Severity.NOTE, nowMillis);
+        findingsByName.put(monitoredName, issues);
         alarms.forEach(this::add);
         return !alarms.isEmpty();
     }
 
-    /** Ends the alarms of all other names. */
-    void keep(Collection<String> names, long now) {
-        for (String gone : List.copyOf(raised.keySet())) {
+    /** Resolves the alarms of everything that is no longer monitored. */
+    void retainNames(Collection<String> names, long nowMillis) {
+        for (String gone : List.copyOf(findingsByName.keySet())) {
             if (!names.contains(gone)) {
-                raised(gone).forEach(issue -> add(Alarm.unwatched(gone, issue, now)));
-                raised.remove(gone);
+                findingsOf(gone).forEach(issue -> add(Alarm.unwatched(gone, issue, nowMillis)));
+                findingsByName.remove(gone);
             }
         }
     }
 
     void add(Alarm alarm) {
-        letters.add(new Letter(alarm));
-        if (receiver.form() == AlarmForm.ALERTMANAGER
-                && alarm.has(Alarm.RESOLVED)
+        queue.add(new QueuedAlarm(alarm));
+        if (receiver.format() == AlarmFormat.ALERTMANAGER
+                && alarm.hasStatus(Alarm.RESOLVED)
                 && alarm.finding().level() == Severity.ERROR
-                && waitingAbout(alarm) > 1) {
-            // Alertmanager tells nobody of an alert that ends as it arrives.
-            letters.add(
-                    new Letter(new Alarm(1, alarm.at(), Alarm.EVENT, alarm.name(), alarm.summary(), alarm.finding())));
+                && countQueuedWithKeyOf(alarm) > 1) {
+            // Alertmanager sends no notification for an alert that is resolved as it arrives, so add an event.
+            queue.add(new QueuedAlarm(
+                    new Alarm(1, alarm.at(), Alarm.EVENT, alarm.name(), alarm.summary(), alarm.finding())));
         }
-        if (letters.size() > MOST_WAITING) {
-            dispensable()
+        if (queue.size() > MAX_QUEUED) {
+            droppable()
                     .sorted(Comparator.comparing(each -> each.alarm.finding().level()))
-                    .limit(MOST_WAITING / 10)
-                    .forEach(each -> giveUp(each, MOST_WAITING + " others are waiting"));
+                    .limit(MAX_QUEUED / 10)
+                    .forEach(each -> giveUp(each, MAX_QUEUED + " others are waiting"));
         }
     }
 
-    /** All but the last word on each finding, which the receiver needs to be up to date. */
-    private Stream<Letter> dispensable() {
-        Map<List<String>, Letter> last = new HashMap<>();
-        letters.forEach(each -> last.put(each.alarm.key(), each));
-        return List.copyOf(letters).stream()
-                .filter(each -> !isUnderWay(each))
-                .filter(each -> each.alarm.has(Alarm.EVENT)
-                        || !each.equals(last.get(each.alarm.key()))
-                        || (each.alarm.has(Alarm.RESOLVED) && (each.aside || !open.containsKey(each.alarm.key()))));
+    /** The entries that may be dropped: all but the latest alarm of each finding, which the receiver needs to be up to date. */
+    private Stream<QueuedAlarm> droppable() {
+        Map<List<String>, QueuedAlarm> last = new HashMap<>();
+        queue.forEach(each -> last.put(each.alarm.dedupKey(), each));
+        return List.copyOf(queue).stream()
+                .filter(each -> !isInFlight(each))
+                .filter(each -> each.alarm.hasStatus(Alarm.EVENT)
+                        || !each.equals(last.get(each.alarm.dedupKey()))
+                        || (each.alarm.hasStatus(Alarm.RESOLVED)
+                                && (each.parked || !firingByKey.containsKey(each.alarm.dedupKey()))));
     }
 
-    private long waitingAbout(Alarm alarm) {
-        return letters.stream()
-                .filter(each -> each.alarm.key().equals(alarm.key()))
+    private long countQueuedWithKeyOf(Alarm alarm) {
+        return queue.stream()
+                .filter(each -> each.alarm.dedupKey().equals(alarm.dedupKey()))
                 .count();
     }
 
-    private boolean isUnderWay(Letter letter) {
-        return underWay != null && underWay.letters.contains(letter);
+    private boolean isInFlight(QueuedAlarm entry) {
+        return inFlight != null && inFlight.entries.contains(entry);
     }
 
-    /** The message that is due, or null. Its end must be reported before the next one. */
+    /** The message that is due, or null. Report its outcome before calling this again. */
     @Nullable
-    Message next(long now) {
-        Letter refused = toOvertake;
-        toOvertake = null;
-        // Watch tries the next alarm at once. After a pause the receiver might work again, and take it before the first
-        // one.
-        underWay = refused == null ? null : overtaking(refused);
-        if (underWay == null && Math.abs(now - calledAt) >= pause) {
-            tidy(now);
-            underWay = inOrder(now);
+    Message next(long nowMillis) {
+        QueuedAlarm refused = toBypass;
+        toBypass = null;
+        // Bypass without delay. After a pause the receiver might have recovered, and would get the alarms out of
+        // order.
+        inFlight = refused == null ? null : messageBypassing(refused);
+        if (inFlight == null && Math.abs(nowMillis - lastCallMillis) >= delayMillis) {
+            dropObsolete(nowMillis);
+            inFlight = nextInOrder(nowMillis);
         }
-        return underWay;
+        return inFlight;
     }
 
-    private void tidy(long now) {
-        dispensable()
-                .filter(each -> now - each.alarm.at().toEpochMilli() >= LONGEST_WAIT)
+    private void dropObsolete(long nowMillis) {
+        droppable()
+                .filter(each -> nowMillis - each.alarm.at().toEpochMilli() >= MAX_AGE_MILLIS)
                 .forEach(each -> giveUp(each, "it has waited for a day"));
-        // A letter that is set aside must not arrive after a later one about the same finding.
-        dispensable()
-                .filter(each -> each.aside && waitingAbout(each.alarm) > 1)
+        // A parked alarm must not arrive after a later one about the same finding.
+        droppable()
+                .filter(each -> each.parked && countQueuedWithKeyOf(each.alarm) > 1)
                 .forEach(each -> giveUp(each, "a newer one replaces it"));
-        Set<List<String>> known = new HashSet<>(open.keySet());
-        List<Letter> pointless = new ArrayList<>();
-        for (Letter each : letters) {
-            if (!each.alarm.has(Alarm.RESOLVED)) {
-                known.add(each.alarm.key());
-            } else if (!known.remove(each.alarm.key())) {
-                pointless.add(each);
+        Set<List<String>> known = new HashSet<>(firingByKey.keySet());
+        List<QueuedAlarm> orphanResolutions = new ArrayList<>();
+        for (QueuedAlarm each : queue) {
+            if (!each.alarm.hasStatus(Alarm.RESOLVED)) {
+                known.add(each.alarm.dedupKey());
+            } else if (!known.remove(each.alarm.dedupKey())) {
+                orphanResolutions.add(each);
             }
         }
-        letters.removeAll(pointless);
+        queue.removeAll(orphanResolutions);
     }
 
-    private @Nullable Message overtaking(Letter refused) {
+    private @Nullable Message messageBypassing(QueuedAlarm refused) {
         return firstOfEachKey().stream()
-                .filter(each -> !each.aside && !each.equals(refused))
-                .filter(each -> !each.alarm.has(Alarm.RESOLVED) || open.containsKey(each.alarm.key()))
+                .filter(each -> !each.parked && !each.equals(refused))
+                .filter(each -> !each.alarm.hasStatus(Alarm.RESOLVED) || firingByKey.containsKey(each.alarm.dedupKey()))
                 .min(Comparator.comparingInt(each -> each.refusals))
                 .map(each -> message(List.of(each), refused))
                 .orElse(null);
     }
 
-    private Collection<Letter> firstOfEachKey() {
-        Map<List<String>, Letter> first = new LinkedHashMap<>();
-        letters.forEach(each -> first.putIfAbsent(each.alarm.key(), each));
+    private Collection<QueuedAlarm> firstOfEachKey() {
+        Map<List<String>, QueuedAlarm> first = new LinkedHashMap<>();
+        queue.forEach(each -> first.putIfAbsent(each.alarm.dedupKey(), each));
         return first.values();
     }
 
-    private @Nullable Message inOrder(long now) {
-        List<Letter> line = letters.stream().filter(each -> !each.aside).toList();
+    private @Nullable Message nextInOrder(long nowMillis) {
+        List<QueuedAlarm> ready = queue.stream().filter(each -> !each.parked).toList();
         // After a failure, a repeat and a waiting alarm take turns, so that neither keeps the other from its receiver.
-        if (receiver.form() == AlarmForm.ALERTMANAGER
-                && !open.isEmpty()
-                && Math.abs(now - repeatedAt) >= REPEAT_EVERY
-                && (line.isEmpty() || repeatedAt != calledAt)) {
-            repeatedAt = now;
-            return new Message(List.copyOf(open.values()), List.of(), null);
+        if (receiver.format() == AlarmFormat.ALERTMANAGER
+                && !firingByKey.isEmpty()
+                && Math.abs(nowMillis - lastRepeatMillis) >= REPEAT_INTERVAL_MILLIS
+                && (ready.isEmpty() || lastRepeatMillis != lastCallMillis)) {
+            lastRepeatMillis = nowMillis;
+            return new Message(List.copyOf(firingByKey.values()), List.of(), null);
         }
-        if (line.isEmpty()) {
-            return letters.stream()
-                    .filter(each -> Math.abs(now - each.triedAt) >= ASIDE_EVERY)
+        if (ready.isEmpty()) {
+            return queue.stream()
+                    .filter(each -> Math.abs(nowMillis - each.lastAttemptMillis) >= PARKED_RETRY_MILLIS)
                     .findFirst()
                     .map(each -> message(List.of(each), null))
                     .orElse(null);
         }
-        int count = line.get(0).refusals > 0
+        int count = ready.get(0).refusals > 0
                 ? 1
-                : receiver.form().fit(line.stream().map(each -> each.alarm).toList(), now);
-        return message(line.subList(0, count), null);
+                : receiver.format()
+                        .batchSize(ready.stream().map(each -> each.alarm).toList(), nowMillis);
+        return message(ready.subList(0, count), null);
     }
 
-    private Message message(List<Letter> some, @Nullable Letter overtaken) {
+    private Message message(List<QueuedAlarm> batch, @Nullable QueuedAlarm bypassed) {
         List<Alarm> alarms = new ArrayList<>();
-        for (Letter each : some) {
+        for (QueuedAlarm each : batch) {
             Alarm alarm = each.alarm;
-            Alarm known = open.get(alarm.key());
-            if (receiver.form() == AlarmForm.ALERTMANAGER
+            Alarm known = firingByKey.get(alarm.dedupKey());
+            if (receiver.format() == AlarmFormat.ALERTMANAGER
                     && known != null
                     && known.finding().level() != alarm.finding().level()) {
                 // The severity is a label, so there it makes another alert, and the former one must end.
                 alarms.add(new Alarm(1, alarm.at(), Alarm.RESOLVED, known.name(), known.summary(), known.finding()));
             }
             alarms.add(alarm);
-            if (receiver.triesOnce()) {
-                note(alarm); // a command that fails may have done its work, so it also gets the end
+            if (receiver.isAtMostOnce()) {
+                updateFiring(alarm); // a failed command may have had its effect, so it also gets the resolution
             }
         }
-        return new Message(alarms, some, overtaken);
+        return new Message(alarms, batch, bypassed);
     }
 
-    private void note(Alarm alarm) {
-        if (alarm.has(Alarm.FIRING)) {
-            open.put(alarm.key(), alarm);
+    private void updateFiring(Alarm alarm) {
+        if (alarm.hasStatus(Alarm.FIRING)) {
+            firingByKey.put(alarm.dedupKey(), alarm);
         } else {
-            open.remove(alarm.key());
+            firingByKey.remove(alarm.dedupKey());
         }
     }
 
-    void taken(Message message, long now) {
-        ended(message, now);
-        if (problem != null && !receiver.triesOnce()) {
+    void onDelivered(Message message, long nowMillis) {
+        finishAttempt(message, nowMillis);
+        if (problem != null && !receiver.isAtMostOnce()) {
             LOG.info("The receiver {} takes alarms again", name);
         }
         problem = null;
-        failuresInARow = 0;
-        pause = receiver.form().paceMillis;
-        for (Letter each : message.letters) {
-            letters.remove(each);
-            note(each.alarm);
+        consecutiveFailures = 0;
+        delayMillis = receiver.format().minIntervalMillis;
+        for (QueuedAlarm each : message.entries) {
+            queue.remove(each);
+            updateFiring(each.alarm);
             each.problem = null;
-            log.accept(delivery(each, Delivery.SENT));
+            deliveryLog.accept(delivery(each, Delivery.SENT));
         }
-        if (message.overtaken != null) {
-            message.overtaken.aside = true;
+        if (message.bypassed != null) {
+            message.bypassed.parked = true;
         }
     }
 
-    void failed(Message message, NotTaken failure, long now) {
-        ended(message, now);
-        String why = String.valueOf(failure.getMessage());
-        if (message.letters.isEmpty() && problem == null) {
-            LOG.warn("The firing alarms could not be repeated to {}, because {}", name, why);
+    void onFailed(Message message, DeliveryException failure, long nowMillis) {
+        finishAttempt(message, nowMillis);
+        String reason = String.valueOf(failure.getMessage());
+        if (message.entries.isEmpty() && problem == null) {
+            LOG.warn("The firing alarms could not be repeated to {}, because {}", name, reason);
         }
-        problem = why;
-        for (Letter each : message.letters) {
-            each.problem = why;
+        problem = reason;
+        for (QueuedAlarm each : message.entries) {
+            each.problem = reason;
             each.refusals += failure.refused ? 1 : 0;
-            if (receiver.triesOnce()) {
-                giveUp(each, why);
-            } else if ((failure.refused || each.attempts >= PATIENCE) && count(each)) {
+            if (receiver.isAtMostOnce()) {
+                giveUp(each, reason);
+            } else if ((failure.refused || each.attempts >= FAILURE_THRESHOLD) && countFailureOnce(each)) {
                 LOG.warn(
                         "An alarm was not delivered to {}, because {}. Watch keeps trying: {}",
                         name,
-                        why,
+                        reason,
                         each.alarm.summary());
             }
         }
-        if (receiver.triesOnce()) {
+        if (receiver.isAtMostOnce()) {
             return;
         }
-        long backoff = Math.min(LONGEST_BACKOFF, 1_000L << Math.min(failuresInARow++, PATIENCE));
-        pause = Math.max(Math.max(backoff, failure.pauseMillis), receiver.form().paceMillis);
-        if (failure.refused && message.overtaken == null && message.letters.size() == 1) {
-            Letter only = message.letters.get(0);
-            if (only.aside) {
-                failuresInARow = 0;
-                pause = receiver.form().paceMillis;
-            } else if (only.refusals >= PATIENCE) {
-                toOvertake = only;
+        long backoffMillis = Math.min(MAX_BACKOFF_MILLIS, 1_000L << Math.min(consecutiveFailures++, FAILURE_THRESHOLD));
+        delayMillis = Math.max(Math.max(backoffMillis, failure.pauseMillis), receiver.format().minIntervalMillis);
+        if (failure.refused && message.bypassed == null && message.entries.size() == 1) {
+            QueuedAlarm only = message.entries.get(0);
+            if (only.parked) {
+                consecutiveFailures = 0;
+                delayMillis = receiver.format().minIntervalMillis;
+            } else if (only.refusals >= FAILURE_THRESHOLD) {
+                toBypass = only;
             }
         }
     }
 
-    private void ended(Message message, long now) {
-        underWay = null;
-        calledAt = now;
-        if (message.letters.isEmpty()) {
-            repeatedAt = now;
+    private void finishAttempt(Message message, long nowMillis) {
+        inFlight = null;
+        lastCallMillis = nowMillis;
+        if (message.entries.isEmpty()) {
+            lastRepeatMillis = nowMillis;
         }
-        for (Letter each : message.letters) {
+        for (QueuedAlarm each : message.entries) {
             each.attempts++;
-            each.triedAt = now;
+            each.lastAttemptMillis = nowMillis;
         }
     }
 
-    private void giveUp(Letter letter, String why) {
-        letters.remove(letter);
-        count(letter);
-        LOG.warn("An alarm was not delivered to {}, because {}: {}", name, why, letter.alarm.summary());
-        letter.problem = letter.problem == null ? why : letter.problem;
-        log.accept(delivery(letter, Delivery.FAILED));
+    private void giveUp(QueuedAlarm entry, String reason) {
+        queue.remove(entry);
+        countFailureOnce(entry);
+        LOG.warn("An alarm was not delivered to {}, because {}: {}", name, reason, entry.alarm.summary());
+        entry.problem = entry.problem == null ? reason : entry.problem;
+        deliveryLog.accept(delivery(entry, Delivery.FAILED));
     }
 
     /** Counts each alarm once, however often it fails. Returns whether this was the first time. */
-    private boolean count(Letter letter) {
-        boolean first = !letter.counted;
-        letter.counted = true;
-        failed += first ? 1 : 0;
+    private boolean countFailureOnce(QueuedAlarm entry) {
+        boolean first = !entry.countedAsFailed;
+        entry.countedAsFailed = true;
+        failedCount += first ? 1 : 0;
         return first;
     }
 
     long failures() {
-        return failed;
+        return failedCount;
     }
 
     /** Whether waiting a moment would get more alarms delivered. */
     boolean isBusy() {
-        return failuresInARow == 0 && letters.stream().anyMatch(each -> !each.aside);
+        return consecutiveFailures == 0 && queue.stream().anyMatch(each -> !each.parked);
     }
 
     AlarmView.Receiver view() {
-        return new AlarmView.Receiver(name, letters.size(), problem);
+        return new AlarmView.Receiver(name, queue.size(), problem);
     }
 
     /** The newest of the waiting alarms. One that has not been tried shows why those before it fail. */
     Stream<Delivery> waiting() {
-        return letters.stream()
-                .skip(Math.max(0, letters.size() - AlarmView.MOST))
+        return queue.stream()
+                .skip(Math.max(0, queue.size() - AlarmView.MAX_DELIVERIES))
                 .map(each -> delivery(each, Delivery.WAITING));
     }
 
-    private Delivery delivery(Letter letter, String outcome) {
-        Alarm alarm = letter.alarm;
+    private Delivery delivery(QueuedAlarm entry, String outcome) {
+        Alarm alarm = entry.alarm;
         Issue finding = alarm.finding();
         return new Delivery(
                 alarm.at(),
@@ -411,7 +420,7 @@ public final class Outbox {
                 alarm.summary(),
                 name,
                 outcome,
-                letter.attempts,
-                letter.problem == null && failuresInARow > 0 ? problem : letter.problem);
+                entry.attempts,
+                entry.problem == null && consecutiveFailures > 0 ? problem : entry.problem);
     }
 }

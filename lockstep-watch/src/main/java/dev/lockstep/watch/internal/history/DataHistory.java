@@ -20,16 +20,19 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The data of one deployment's shards, and what they have lost within a day. Thread-safe. */
+/**
+ * Tracks the key counts and memory of one deployment's shards, from periodic INFO samples of their primaries, and keeps the data losses
+ * detected within the last day. Thread-safe.
+ */
 public final class DataHistory {
 
     /** A shard that is flushed all day must not fill the page. */
-    static final int MOST_LOSSES_OF_A_SHARD = 5;
+    static final int MAX_LOSSES_PER_SHARD = 5;
 
-    /** A flush of a cluster reaches its shards one after the other, and each is asked at another moment. */
-    private static final Duration ONE_EVENT = Duration.ofSeconds(10);
+    /** Losses this close together get one timestamp: a cluster's shards are flushed and sampled at different moments. */
+    private static final Duration SAME_EVENT_WINDOW = Duration.ofSeconds(10);
 
-    /** What outlasts a restart. */
+    /** The persisted state. */
     public record Saved(Map<String, ShardData.Saved> shards, List<Loss> losses) {
 
         static final Saved EMPTY = new Saved(Map.of(), List.of());
@@ -44,114 +47,123 @@ public final class DataHistory {
     private final List<Loss> losses;
 
     /** The shards of an earlier run that were not found again yet. */
-    private final Set<String> unclaimed;
+    private final Set<String> unmatchedSavedShards;
 
-    /** For each shard the census that made the file be written last. */
-    private final Map<String, Census> noted = new HashMap<>();
+    /** For each shard, the last sample that triggered a save. */
+    private final Map<String, DataSample> lastSavedSamples = new HashMap<>();
 
-    private final SlotMoves moves = new SlotMoves();
-    private long news;
+    private final SlotMoveLossDetector moves = new SlotMoveLossDetector();
+    private long revision;
 
     public DataHistory(Saved saved) {
         saved.shards.forEach((name, shard) -> shards.put(name, new ShardData(shard)));
-        unclaimed = new HashSet<>(shards.keySet());
+        unmatchedSavedShards = new HashSet<>(shards.keySet());
         losses = new ArrayList<>(saved.losses);
     }
 
-    /** Takes the present shards. Returns the names that some of them had in an earlier run, each with its new one. */
-    synchronized Map<String, String> meet(List<Shard> present, long now) {
+    /**
+     * Matches the current shards to saved ones by their slots, since cluster shards may be named differently in each run. Returns the new
+     * names by the old.
+     */
+    synchronized Map<String, String> matchShards(List<Shard> currentShards, long nowMillis) {
         Map<String, String> renamed = new HashMap<>();
-        present.forEach(shard -> unclaimed.remove(shard.name()));
-        for (Shard shard : present) {
+        currentShards.forEach(shard -> unmatchedSavedShards.remove(shard.name()));
+        for (Shard shard : currentShards) {
             if (!shards.containsKey(shard.name())) {
-                Optional<String> former = unclaimed.stream()
-                        .filter(name -> of(name).shares(shard) > 0)
-                        .max(Comparator.comparingInt(name -> of(name).shares(shard)));
+                Optional<String> former = unmatchedSavedShards.stream()
+                        .filter(name -> dataOf(name).countCommonSlots(shard) > 0)
+                        .max(Comparator.comparingInt(name -> dataOf(name).countCommonSlots(shard)));
                 former.ifPresent(name -> renamed.put(name, shard.name()));
-                former.ifPresent(unclaimed::remove);
+                former.ifPresent(unmatchedSavedShards::remove);
                 shards.put(
                         shard.name(), former.map(shards::remove).orElseGet(() -> new ShardData(ShardData.Saved.EMPTY)));
             }
         }
         if (!renamed.isEmpty()) {
-            losses.replaceAll(loss -> loss.with(loss.at(), renamed.getOrDefault(loss.shard(), loss.shard())));
+            losses.replaceAll(
+                    loss -> loss.withTimeAndShard(loss.at(), renamed.getOrDefault(loss.shard(), loss.shard())));
         }
-        losses.removeIf(loss -> loss.at().plus(Loss.TOLD_FOR).toEpochMilli() <= now);
+        losses.removeIf(loss -> loss.at().plus(Loss.RETENTION).toEpochMilli() <= nowMillis);
         return renamed;
     }
 
-    private ShardData of(String shard) {
+    private ShardData dataOf(String shard) {
         return Objects.requireNonNull(shards.get(shard));
     }
 
-    /** Takes an answer of the shard's primary. Returns what was lost since the one before, or null. */
-    public synchronized @Nullable Loss take(Census census, Shard shard) {
-        Loss found = of(shard.name()).take(census, shard);
-        Census saved = noted.get(shard.name());
-        // After a crash of watch, a loss is measured from the file.
+    /** Adds a sample of the shard's primary. Returns the loss since the previous one, or null. */
+    public synchronized @Nullable Loss addSample(DataSample sample, Shard shard) {
+        Loss detected = dataOf(shard.name()).addSample(sample, shard);
+        DataSample saved = lastSavedSamples.get(shard.name());
+        // Save significant changes at once: after a crash of this process, losses are measured against the saved
+        // sample.
         if (saved == null
-                || found != null
-                || !census.isSameProcess(saved)
-                || census.keys() > 2 * Math.max(0, saved.keys())) {
-            noted.put(shard.name(), census);
-            news++;
+                || detected != null
+                || !sample.isSameProcess(saved)
+                || sample.keys() > 2 * Math.max(0, saved.keys())) {
+            lastSavedSamples.put(shard.name(), sample);
+            revision++;
         }
-        return found == null ? null : add(found);
+        return detected == null ? null : recordLoss(detected);
     }
 
-    /** See {@link ShardData#followFormer}. */
-    public synchronized @Nullable Loss followFormer(Shard shard, Function<Node, List<Census>> answers) {
-        Loss found = of(shard.name()).followFormer(shard, answers);
-        return found == null ? null : add(found);
+    /** Returns the writes lost with a replaced primary that kept accepting them, once it has stopped; else null. */
+    public synchronized @Nullable Loss checkFormerPrimary(Shard shard, Function<Node, List<DataSample>> samplesOf) {
+        Loss detected = dataOf(shard.name()).checkFormerPrimary(shard, samplesOf);
+        return detected == null ? null : recordLoss(detected);
     }
 
-    /** Takes the present shards after their censuses. Returns what was lost with slots that have moved. */
-    public synchronized List<Loss> followSlots(List<Shard> present, long now) {
-        return moves.follow(present, this::of, now).stream()
-                .filter(found -> losses.stream()
-                        .noneMatch(known -> known.shard().equals(found.shard())
-                                && !known.at().isBefore(found.keptUntil())))
+    /** Returns the losses from slots that have moved without their keys. Call it after adding the samples. */
+    public synchronized List<Loss> checkSlotMoves(List<Shard> currentShards, long nowMillis) {
+        return moves.update(currentShards, this::dataOf, nowMillis).stream()
+                .filter(detected -> losses.stream()
+                        .noneMatch(known -> known.shard().equals(detected.shard())
+                                && !known.at().isBefore(detected.keptUntil())))
                 .toList()
                 .stream()
-                .map(this::add)
+                .map(this::recordLoss)
                 .toList();
     }
 
-    private Loss add(Loss found) {
-        List<Loss> own = losses.stream()
-                .filter(loss -> loss.shard().equals(found.shard()))
+    private Loss recordLoss(Loss detected) {
+        List<Loss> shardLosses = losses.stream()
+                .filter(loss -> loss.shard().equals(detected.shard()))
                 .toList();
         Instant at = losses.stream()
                 .map(Loss::at)
-                .filter(moment -> Duration.between(moment, found.at()).abs().compareTo(ONE_EVENT) <= 0)
-                .filter(moment -> own.stream().noneMatch(loss -> loss.at().equals(moment)))
+                .filter(moment -> Duration.between(moment, detected.at()).abs().compareTo(SAME_EVENT_WINDOW) <= 0)
+                .filter(moment ->
+                        shardLosses.stream().noneMatch(loss -> loss.at().equals(moment)))
                 .findFirst()
-                .orElse(found.at());
-        if (own.size() >= MOST_LOSSES_OF_A_SHARD) {
+                .orElse(detected.at());
+        if (shardLosses.size() >= MAX_LOSSES_PER_SHARD) {
             losses.remove(Collections.min(
-                    own, Comparator.comparingLong(loss -> loss.keysBefore() - loss.keysAfter() + loss.writes())));
+                    shardLosses,
+                    Comparator.comparingLong(loss -> loss.keysBefore() - loss.keysAfter() + loss.writes())));
         }
-        Loss loss = found.with(at, found.shard());
+        Loss loss = detected.withTimeAndShard(at, detected.shard());
         losses.add(0, loss);
         return loss;
     }
 
-    /** See {@link ShardData#show}. */
-    public synchronized WatchState.@Nullable Data show(Shard shard, long freshSince, long now) {
-        return of(shard.name()).show(shard, freshSince, now);
+    /** Appends the shard's current statistics to its time series, and returns them; null without a fresh sample. */
+    public synchronized WatchState.@Nullable Data recordCurrentStats(
+            Shard shard, long freshSinceMillis, long nowMillis) {
+        return dataOf(shard.name()).recordCurrentStats(shard, freshSinceMillis, nowMillis);
     }
 
-    public synchronized @Nullable Census last(Shard shard) {
-        return of(shard.name()).last();
+    public synchronized @Nullable DataSample lastSample(Shard shard) {
+        return dataOf(shard.name()).lastSample();
     }
 
-    /** The last census with the keys, which may be of an earlier run. */
-    public synchronized @Nullable Census counted(Shard shard) {
-        return of(shard.name()).counted();
+    /** The last sample with key counts, which may be from an earlier run. */
+    public synchronized @Nullable DataSample lastSampleWithKeys(Shard shard) {
+        return dataOf(shard.name()).lastSampleWithKeys();
     }
 
-    public synchronized long doubtedAt(Shard shard) {
-        return of(shard.name()).doubtedAt();
+    /** When the primary last restarted from files that may have lacked writes; 0 if never. */
+    public synchronized long unverifiedRestartAtMillis(Shard shard) {
+        return dataOf(shard.name()).unverifiedRestartAtMillis();
     }
 
     /** Newest first. */
@@ -164,30 +176,32 @@ public final class DataHistory {
     }
 
     /** How many shards there are, or were when any server answered last. */
-    public synchronized long shards() {
-        long latest =
-                shards.values().stream().mapToLong(ShardData::seenAt).max().orElse(0);
+    public synchronized long shardCount() {
+        long latestMillis = shards.values().stream()
+                .mapToLong(ShardData::seenAtMillis)
+                .max()
+                .orElse(0);
         return shards.values().stream()
-                .filter(shard -> shard.seenAt() == latest)
+                .filter(shard -> shard.seenAtMillis() == latestMillis)
                 .count();
     }
 
-    /** Grows whenever the file should not wait. */
-    public synchronized long news() {
-        return news;
+    /** Increases whenever the state should be saved at once. */
+    public synchronized long revision() {
+        return revision;
     }
 
-    public synchronized List<Series.Columns> columns(Range range, long now) {
+    public synchronized List<Series.Columns> columns(Range range, long nowMillis) {
         return shards.entrySet().stream()
-                .map(shard -> shard.getValue().columns(shard.getKey(), range, now))
+                .map(shard -> shard.getValue().columns(shard.getKey(), range, nowMillis))
                 .filter(columns -> columns.at().length > 0)
                 .toList();
     }
 
-    synchronized Saved saved(long now) {
+    synchronized Saved saved(long nowMillis) {
         Map<String, ShardData.Saved> saved = new HashMap<>();
         shards.forEach((name, shard) -> {
-            if (now - shard.seenAt() < Range.WEEK.millis) {
+            if (nowMillis - shard.seenAtMillis() < Range.WEEK.millis) {
                 saved.put(name, shard.saved());
             }
         });

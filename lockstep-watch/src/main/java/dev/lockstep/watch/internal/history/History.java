@@ -22,29 +22,32 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The past of one deployment: the states of its nodes, its events, its lag and its data. Bounded by time and by count. Thread-safe. */
+/**
+ * The monitoring history of one deployment: its nodes' states over time, its events, its replication lag and its data statistics. Bounded
+ * by age and by count. Thread-safe.
+ */
 public final class History {
 
-    public static final int MOST_SPANS = 10_000;
-    public static final int MOST_EVENTS = 1_000;
+    public static final int MAX_SPANS = 10_000;
+    public static final int MAX_EVENTS = 1_000;
     private static final int SHOWN_EVENTS = 200;
 
     /** For how long a node was in one state. Times are milliseconds since 1970, as everywhere in this class. */
     public record Span(String shard, String address, String state, long from, long to) {
 
         public Span {
-            Json.required(shard, address, state);
+            Json.requireFields(shard, address, state);
         }
 
-        Span until(long end) {
-            return new Span(shard, address, state, from, end);
+        Span endingAt(long endMillis) {
+            return new Span(shard, address, state, from, endMillis);
         }
     }
 
     /** The worst lag in one step of a range. */
     public record Lag(long at, long millis) {}
 
-    /** What outlasts a restart. */
+    /** The persisted state. */
     public record Saved(List<Span> spans, List<Event> events, Map<Range, List<Lag>> lag, DataHistory.Saved data) {
         public static final Saved EMPTY = new Saved(List.of(), List.of(), Map.of(), DataHistory.Saved.EMPTY);
 
@@ -58,8 +61,8 @@ public final class History {
         }
     }
 
-    /** The JSON of one range. */
-    public record Picture(
+    /** The JSON behind the web page's chart for one time range, with one lane per node. */
+    public record Timeline(
             int schemaVersion,
             Instant from,
             Instant to,
@@ -78,24 +81,24 @@ public final class History {
 
     public final DataHistory data;
 
-    private final Deque<Span> ended;
-    private final Map<String, Span> open = new HashMap<>();
+    private final Deque<Span> closedSpans;
+    private final Map<String, Span> openSpanByAddress = new HashMap<>();
     private final List<Event> events;
     private final Map<Range, Deque<Lag>> lag = new EnumMap<>(Range.class);
-    private final List<Event> untold = new ArrayList<>();
+    private final List<Event> unreportedEvents = new ArrayList<>();
     private long failovers;
     private long fullCopies;
     private long dataLosses;
     private @Nullable Long lastOutageMillis;
-    private long eventChanges;
+    private long eventRevision;
 
     public History(Saved saved) {
         data = new DataHistory(saved.data);
-        ended = new ArrayDeque<>(saved.spans);
+        closedSpans = new ArrayDeque<>(saved.spans);
         events = new ArrayList<>(saved.events);
         for (Event event : events) {
             if (event.outageMillis() != null && !event.kind().equals(Event.ANSWERS)) {
-                outage(event.outageMillis());
+                recordOutage(event.outageMillis());
             }
         }
         for (Range range : Range.values()) {
@@ -103,25 +106,27 @@ public final class History {
         }
     }
 
-    /** Notes a node's present state, and returns the span that it was in until now. For a new node that is the one which begins. */
-    public synchronized Span state(String shard, String address, String state, long now) {
+    /** Records a node's current state. Returns the span that it was in until now, or the new span for a new node. */
+    public synchronized Span state(String shard, String address, String state, long nowMillis) {
         // A span cannot have begun in the future. It seems so after the clock was set back.
-        Span before = open.computeIfPresent(
-                address, (same, span) -> span.from > now ? new Span(span.shard, address, span.state, now, now) : span);
+        Span before = openSpanByAddress.computeIfPresent(
+                address,
+                (same, span) ->
+                        span.from > nowMillis ? new Span(span.shard, address, span.state, nowMillis, nowMillis) : span);
         if (before != null && before.state.equals(state) && before.shard.equals(shard)) {
             return before;
         }
-        Span begun = new Span(shard, address, state, now, now);
-        open.put(address, begun);
+        Span begun = new Span(shard, address, state, nowMillis, nowMillis);
+        openSpanByAddress.put(address, begun);
         if (before != null) {
-            ended.add(before.until(now));
+            closedSpans.add(before.endingAt(nowMillis));
         }
         return before == null ? begun : before;
     }
 
     /** Whether a node was in this state before its present span too, as it is if watch has restarted. */
-    public synchronized boolean wasBefore(String address, String state) {
-        return ended.stream()
+    public synchronized boolean wasPreviouslyIn(String address, String state) {
+        return closedSpans.stream()
                 .filter(span -> span.address.equals(address))
                 .reduce((earlier, later) -> later)
                 .filter(span -> span.state.equals(state))
@@ -129,37 +134,40 @@ public final class History {
     }
 
     /** Since when a node has been in its present state. */
-    public synchronized long since(String address, long now) {
-        Span span = open.get(address);
-        return span == null ? now : span.from;
+    public synchronized long stateSinceMillis(String address, long nowMillis) {
+        Span span = openSpanByAddress.get(address);
+        return span == null ? nowMillis : span.from;
     }
 
     /** Ends the spans of the nodes that are members no more, and forgets what is too old. */
-    public synchronized void keep(Set<String> members, long now) {
-        open.values().removeIf(span -> !members.contains(span.address) && ended.add(span.until(now)));
-        long oldest = now - Range.WEEK.millis;
-        while (!ended.isEmpty() && (ended.size() > MOST_SPANS || ended.getFirst().to < oldest)) {
-            ended.removeFirst();
+    public synchronized void prune(Set<String> members, long nowMillis) {
+        openSpanByAddress
+                .values()
+                .removeIf(span -> !members.contains(span.address) && closedSpans.add(span.endingAt(nowMillis)));
+        long cutoffMillis = nowMillis - Range.WEEK.millis;
+        while (!closedSpans.isEmpty() && (closedSpans.size() > MAX_SPANS || closedSpans.getFirst().to < cutoffMillis)) {
+            closedSpans.removeFirst();
         }
         while (!events.isEmpty()
-                && (events.size() > MOST_EVENTS || events.get(0).at().toEpochMilli() < oldest)) {
+                && (events.size() > MAX_EVENTS || events.get(0).at().toEpochMilli() < cutoffMillis)) {
             events.remove(0);
         }
     }
 
-    /** Takes the present shards, and moves the past of each to the name that it has now. */
-    public synchronized void meet(List<Shard> shards, long now) {
-        Map<String, String> renamed = data.meet(shards, now);
+    /** Matches the current shards to saved ones, and updates the shard names in old events. */
+    public synchronized void matchShards(List<Shard> shards, long nowMillis) {
+        Map<String, String> renamed = data.matchShards(shards, nowMillis);
         if (!renamed.isEmpty()) {
-            events.replaceAll(event -> event.inShard(renamed.getOrDefault(event.shard(), event.shard())));
+            events.replaceAll(event -> event.withShard(renamed.getOrDefault(event.shard(), event.shard())));
         }
     }
 
-    public synchronized void lag(long millis, long now) {
+    public synchronized void recordLag(long millis, long nowMillis) {
         lag.forEach((range, steps) -> {
-            long at = now - now % range.step();
-            long worst = !steps.isEmpty() && steps.getLast().at == at ? steps.removeLast().millis : 0;
-            steps.add(new Lag(at, Math.max(worst, millis)));
+            long stepStartMillis = nowMillis - nowMillis % range.stepMillis();
+            long worstMillis =
+                    !steps.isEmpty() && steps.getLast().at == stepStartMillis ? steps.removeLast().millis : 0;
+            steps.add(new Lag(stepStartMillis, Math.max(worstMillis, millis)));
             if (steps.size() > Range.STEPS) {
                 steps.removeFirst();
             }
@@ -168,28 +176,28 @@ public final class History {
 
     public synchronized void add(Event event) {
         events.add(event);
-        untold.add(event);
+        unreportedEvents.add(event);
         events.sort(Comparator.comparing(Event::at));
         failovers += event.former() != null ? 1 : 0;
         fullCopies += event.kind().equals(Event.FULL_COPY) ? 1 : 0;
         dataLosses += event.kind().equals(Loss.CODE) ? 1 : 0;
-        eventChanges++;
+        eventRevision++;
     }
 
     public synchronized void replace(Event before, Event after) {
-        untold.replaceAll(event -> event.equals(before) ? after : event);
+        unreportedEvents.replaceAll(event -> event.equals(before) ? after : event);
         events.replaceAll(event -> event.equals(before) ? after : event);
-        eventChanges++;
+        eventRevision++;
     }
 
     /** The new events that are ready. Each is returned once. */
-    public synchronized List<Event> takeUntold(Predicate<Event> ready) {
-        List<Event> taken = untold.stream().filter(ready).toList();
-        untold.removeAll(taken);
+    public synchronized List<Event> takeUnreported(Predicate<Event> ready) {
+        List<Event> taken = unreportedEvents.stream().filter(ready).toList();
+        unreportedEvents.removeAll(taken);
         return taken;
     }
 
-    public synchronized void outage(long millis) {
+    public synchronized void recordOutage(long millis) {
         lastOutageMillis = Math.max(0, millis);
     }
 
@@ -199,63 +207,64 @@ public final class History {
     }
 
     /** Grows with each new or corrected event. */
-    public synchronized long eventChanges() {
-        return eventChanges;
+    public synchronized long eventRevision() {
+        return eventRevision;
     }
 
     /** Newest first. */
-    public synchronized List<Event> events(int most, long since) {
+    public synchronized List<Event> events(int limit, long sinceMillis) {
         List<Event> newest = new ArrayList<>();
-        for (int i = events.size() - 1; i >= 0 && newest.size() < most; i--) {
-            if (events.get(i).at().toEpochMilli() >= since) {
+        for (int i = events.size() - 1; i >= 0 && newest.size() < limit; i--) {
+            if (events.get(i).at().toEpochMilli() >= sinceMillis) {
                 newest.add(events.get(i));
             }
         }
         return newest;
     }
 
-    public synchronized Saved saved(long now) {
+    public synchronized Saved saved(long nowMillis) {
         Map<Range, List<Lag>> steps = new EnumMap<>(Range.class);
         lag.forEach((range, each) -> steps.put(range, List.copyOf(each)));
-        return new Saved(spans(now), events, steps, data.saved(now));
+        return new Saved(spans(nowMillis), events, steps, data.saved(nowMillis));
     }
 
-    private List<Span> spans(long now) {
-        List<Span> spans = new ArrayList<>(ended);
-        open.values().forEach(span -> spans.add(span.until(now)));
+    private List<Span> spans(long nowMillis) {
+        List<Span> spans = new ArrayList<>(closedSpans);
+        openSpanByAddress.values().forEach(span -> spans.add(span.endingAt(nowMillis)));
         return spans;
     }
 
-    public synchronized Picture picture(Range range, long now) {
-        long from = now - range.millis;
-        Map<String, Picture.Lane> lanes = new LinkedHashMap<>();
-        for (Span span : spans(now)) {
-            boolean isBlip = !span.state.equals(NodeState.FULL_COPY) && span.to < now && span.to - span.from < 100;
-            if (span.to >= from && span.from <= now && !isBlip) {
-                Picture.Lane known = lanes.get(span.address);
-                List<Picture.Part> parts = known == null ? new ArrayList<>() : known.spans;
-                parts.add(new Picture.Part(
-                        Instant.ofEpochMilli(Math.max(from, span.from)),
-                        Instant.ofEpochMilli(Math.min(now, span.to)),
+    public synchronized Timeline timeline(Range range, long nowMillis) {
+        long fromMillis = nowMillis - range.millis;
+        Map<String, Timeline.Lane> lanes = new LinkedHashMap<>();
+        for (Span span : spans(nowMillis)) {
+            boolean isNegligible =
+                    !span.state.equals(NodeState.FULL_COPY) && span.to < nowMillis && span.to - span.from < 100;
+            if (span.to >= fromMillis && span.from <= nowMillis && !isNegligible) {
+                Timeline.Lane known = lanes.get(span.address);
+                List<Timeline.Part> parts = known == null ? new ArrayList<>() : known.spans;
+                parts.add(new Timeline.Part(
+                        Instant.ofEpochMilli(Math.max(fromMillis, span.from)),
+                        Instant.ofEpochMilli(Math.min(nowMillis, span.to)),
                         span.state));
                 // The latest name counts: a cluster's shard is named after the node that led it when this process
                 // started.
-                lanes.put(span.address, new Picture.Lane(span.shard, span.address, parts));
+                lanes.put(span.address, new Timeline.Lane(span.shard, span.address, parts));
             }
         }
-        return new Picture(
+        return new Timeline(
                 1,
-                Instant.ofEpochMilli(from),
-                Instant.ofEpochMilli(now),
+                Instant.ofEpochMilli(fromMillis),
+                Instant.ofEpochMilli(nowMillis),
                 lanes.values().stream()
-                        .sorted(Comparator.comparing(Picture.Lane::shard).thenComparing(Picture.Lane::address))
+                        .sorted(Comparator.comparing(Timeline.Lane::shard).thenComparing(Timeline.Lane::address))
                         .toList(),
                 lag.getOrDefault(range, new ArrayDeque<>()).stream()
-                        .filter(step -> step.at >= from && step.at <= now)
-                        .map(step -> new Picture.Point(Instant.ofEpochMilli(step.at), step.millis))
+                        .filter(step -> step.at >= fromMillis && step.at <= nowMillis)
+                        .map(step -> new Timeline.Point(Instant.ofEpochMilli(step.at), step.millis))
                         .toList(),
-                range.step(),
-                events(SHOWN_EVENTS, from),
-                data.columns(range, now));
+                range.stepMillis(),
+                events(SHOWN_EVENTS, fromMillis),
+                data.columns(range, nowMillis));
     }
 }

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Optional;
 
-/** How far the picture looks back. Each range has the same number of steps. */
+/** The time ranges of the web page's charts. Each is divided into the same number of steps. */
 public enum Range {
     MINUTES("5m", Duration.ofMinutes(5)),
     HOUR("1h", Duration.ofHours(1)),
@@ -13,21 +13,21 @@ public enum Range {
 
     static final int STEPS = 300;
 
-    public final String word;
+    public final String label;
     public final long millis;
 
-    Range(String word, Duration length) {
-        this.word = word;
+    Range(String label, Duration length) {
+        this.label = label;
         this.millis = length.toMillis();
     }
 
-    public static Optional<Range> named(String word) {
+    public static Optional<Range> fromLabel(String label) {
         return Arrays.stream(values())
-                .filter(range -> range.word.equalsIgnoreCase(word))
+                .filter(range -> range.label.equalsIgnoreCase(label))
                 .findFirst();
     }
 
-    long step() {
+    long stepMillis() {
         return millis / STEPS;
     }
 }

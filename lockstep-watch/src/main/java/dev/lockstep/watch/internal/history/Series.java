@@ -6,77 +6,79 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A shard's keys, memory and writes over one range: the fewest keys of each step, and the most of the rest. They are packed into one
- * array, since a hundred shards have 120,000 steps.
+ * A shard's time series for one chart range. Each step (time bucket) has four values: 0, the minimum key count; 1, the peak used memory in
+ * KiB; 2, the latest {@code maxmemory} in KiB; 3, the peak writes per second. An unknown value is -1.
+ *
+ * <p>The steps form a ring buffer in one int array, since a hundred shards have 120,000 steps.
  */
 public final class Series {
 
-    private static final int FIGURES = 4;
-    private static final int NO_STEP = -2;
+    private static final int VALUES_PER_STEP = 4;
+    private static final int NO_DATA = -2;
     private static final int KILOBYTE = 1_024;
 
-    /** What outlasts a restart: keys, used and most kilobytes, and writes a second, of each step up to {@code lastStep}. */
+    /** The persisted ring buffer. */
     @SuppressWarnings("ArrayRecordComponent") // only the JSON's form
     record Saved(long lastStep, int[] figures) {}
 
-    /** The JSON of one shard, as columns. A step has the time of its end, so that no fall is drawn before its cause. An unknown figure is -1. */
+    /** One shard's chart data as JSON. A step has the time of its end, so that no drop is drawn before its cause. */
     @SuppressWarnings("ArrayRecordComponent") // only the JSON's form
     public record Columns(
             String shard, long[] at, long[] keys, long[] usedBytes, long[] maxBytes, long[] writesPerSecond) {}
 
     private final Range range;
-    private final int[] figures = new int[Range.STEPS * FIGURES];
+    private final int[] values = new int[Range.STEPS * VALUES_PER_STEP];
     private long lastStep;
 
     Series(Range range, @Nullable Saved saved) {
         this.range = range;
-        if (saved != null && saved.figures != null && saved.figures.length == figures.length) {
-            System.arraycopy(saved.figures, 0, figures, 0, figures.length);
+        if (saved != null && saved.figures != null && saved.figures.length == values.length) {
+            System.arraycopy(saved.figures, 0, values, 0, values.length);
             lastStep = saved.lastStep;
         } else {
-            Arrays.fill(figures, NO_STEP);
+            Arrays.fill(values, NO_DATA);
         }
     }
 
-    void add(WatchState.Data data, long now) {
-        long step = now / range.step();
+    void add(WatchState.Data data, long nowMillis) {
+        long step = nowMillis / range.stepMillis();
         // The steps in between were not seen, or lie in the future because the clock was set back.
-        for (long unseen = Math.max(Math.min(step, lastStep) + 1, Math.max(step, lastStep) - Range.STEPS + 1);
-                unseen <= Math.max(step, lastStep);
-                unseen++) {
-            Arrays.fill(figures, place(unseen), place(unseen) + FIGURES, NO_STEP);
+        for (long skipped = Math.max(Math.min(step, lastStep) + 1, Math.max(step, lastStep) - Range.STEPS + 1);
+                skipped <= Math.max(step, lastStep);
+                skipped++) {
+            Arrays.fill(values, indexOf(skipped), indexOf(skipped) + VALUES_PER_STEP, NO_DATA);
         }
         lastStep = step;
-        int at = place(step);
-        int keys = packed(data.keys(), 1);
-        figures[at] = figures[at] < 0 ? keys : keys < 0 ? figures[at] : Math.min(keys, figures[at]);
-        figures[at + 1] = Math.max(figures[at + 1], packed(data.usedBytes(), KILOBYTE));
-        figures[at + 2] = packed(data.maxBytes(), KILOBYTE);
-        figures[at + 3] = Math.max(figures[at + 3], packed(data.writesPerSecond(), 1));
+        int index = indexOf(step);
+        int keys = pack(data.keys(), 1);
+        values[index] = values[index] < 0 ? keys : keys < 0 ? values[index] : Math.min(keys, values[index]);
+        values[index + 1] = Math.max(values[index + 1], pack(data.usedBytes(), KILOBYTE));
+        values[index + 2] = pack(data.maxBytes(), KILOBYTE);
+        values[index + 3] = Math.max(values[index + 3], pack(data.writesPerSecond(), 1));
     }
 
-    private static int place(long step) {
-        return Math.floorMod(step, Range.STEPS) * FIGURES;
+    private static int indexOf(long step) {
+        return Math.floorMod(step, Range.STEPS) * VALUES_PER_STEP;
     }
 
-    private static int packed(@Nullable Long figure, int unit) {
-        return figure == null ? -1 : (int) Math.min(Integer.MAX_VALUE, (figure + unit - 1) / unit);
+    private static int pack(@Nullable Long value, int unit) {
+        return value == null ? -1 : (int) Math.min(Integer.MAX_VALUE, (value + unit - 1) / unit);
     }
 
     Saved saved() {
-        return new Saved(lastStep, figures.clone());
+        return new Saved(lastStep, values.clone());
     }
 
-    Columns columns(String shard, long now) {
-        long present = now / range.step();
+    Columns columns(String shard, long nowMillis) {
+        long currentStep = nowMillis / range.stepMillis();
         long[] steps = LongStream.rangeClosed(
-                        Math.max(present, lastStep) - Range.STEPS + 1, Math.min(present, lastStep))
-                .filter(step -> figures[place(step)] != NO_STEP)
+                        Math.max(currentStep, lastStep) - Range.STEPS + 1, Math.min(currentStep, lastStep))
+                .filter(step -> values[indexOf(step)] != NO_DATA)
                 .toArray();
         return new Columns(
                 shard,
                 Arrays.stream(steps)
-                        .map(step -> Math.min(now, (step + 1) * range.step()))
+                        .map(step -> Math.min(nowMillis, (step + 1) * range.stepMillis()))
                         .toArray(),
                 column(steps, 0, 1),
                 column(steps, 1, KILOBYTE),
@@ -84,9 +86,9 @@ public final class Series {
                 column(steps, 3, 1));
     }
 
-    private long[] column(long[] steps, int figure, long unit) {
+    private long[] column(long[] steps, int valueIndex, long unit) {
         return Arrays.stream(steps)
-                .map(step -> figures[place(step) + figure])
+                .map(step -> values[indexOf(step) + valueIndex])
                 .map(value -> value < 0 ? -1 : value * unit)
                 .toArray();
     }

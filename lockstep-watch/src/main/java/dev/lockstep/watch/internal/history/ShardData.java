@@ -17,15 +17,24 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
-/** The data of one shard: its present figures, their past, and the last census that a loss would be measured from. Not thread-safe. */
+/**
+ * Tracks one shard's data from periodic INFO samples of its primary: current statistics, their time series, and data-loss detection. Not
+ * thread-safe.
+ */
 final class ShardData {
 
-    /** What outlasts a restart. The slots find the shard again, since a cluster's shard has another name at each start. */
+    /**
+     * The persisted state. Times are epoch milliseconds.
+     *
+     * @param slots identify the shard after a restart, when a cluster's shard may have another name
+     * @param doubtedAt when the primary last restarted from files that may have lacked writes
+     * @param counted the last sample with key counts
+     */
     record Saved(
             List<SlotRange> slots,
             long seenAt,
             long doubtedAt,
-            @Nullable Census counted,
+            @Nullable DataSample counted,
             Map<String, Series.Saved> series) {
 
         static final Saved EMPTY = new Saved(List.of(), 0, 0, null, Map.of());
@@ -37,164 +46,174 @@ final class ShardData {
     }
 
     /**
-     * A primary that was replaced, and does not know it yet. It loses all that it takes until it does.
+     * A replaced primary that does not know it yet. All writes that it still accepts will be lost.
      *
-     * @param successor the first census of the new primary
+     * @param successor the first sample of the new primary
      */
-    private record Former(Census census, LossCheck check, Census successor) {}
+    private record FormerPrimary(DataSample sample, LossDetector detector, DataSample successor) {}
 
     private final Map<Range, Series> series = new EnumMap<>(Range.class);
-    private LossCheck check;
-    private @Nullable Former former;
+    private LossDetector detector;
+    private @Nullable FormerPrimary former;
     private List<SlotRange> slots;
-    private long seenAt;
-    private long doubtedAt;
+    private long seenAtMillis;
+    private long unverifiedRestartAtMillis;
 
-    /** The last census of this run. */
-    private @Nullable Census last;
+    /** The last sample since this process started. */
+    private @Nullable DataSample lastSample;
 
     private @Nullable Long writesPerSecond;
     private long fullCopies;
 
-    /** The calls that deleted in the last interval, and when a burst of them last made the keys fewer. */
-    private long deletions;
+    /** The DEL and UNLINK calls between the last two samples. */
+    private long lastIntervalDeletes;
 
-    private long deletedAt;
+    /** When a burst of such calls last reduced the key count. */
+    private long deleteBurstAtMillis;
 
     ShardData(Saved saved) {
         slots = saved.slots;
-        seenAt = saved.seenAt;
-        doubtedAt = saved.doubtedAt;
-        Census counted = saved.counted == null || saved.counted.keys() < 0 ? null : saved.counted;
-        check = new LossCheck(counted, slots.stream().mapToInt(SlotRange::size).sum());
+        seenAtMillis = saved.seenAt;
+        unverifiedRestartAtMillis = saved.doubtedAt;
+        DataSample baseline = saved.counted == null || saved.counted.keys() < 0 ? null : saved.counted;
+        detector = new LossDetector(
+                baseline, slots.stream().mapToInt(SlotRange::size).sum());
         for (Range range : Range.values()) {
-            series.put(range, new Series(range, saved.series.get(range.word)));
+            series.put(range, new Series(range, saved.series.get(range.label)));
         }
     }
 
-    /** Takes an answer of the shard's primary. Returns what was lost since the one before, or null. */
+    /** Adds a sample of the shard's primary. Returns the loss since the previous one, or null. */
     @Nullable
-    Loss take(Census census, Shard shard) {
-        Census before = last;
-        last = census;
-        if (before == null || !census.isSameProcess(before)) {
+    Loss addSample(DataSample sample, Shard shard) {
+        DataSample before = lastSample;
+        lastSample = sample;
+        if (before == null || !sample.isSameProcess(before)) {
             writesPerSecond = null;
         } else {
-            fullCopies += Math.max(0, census.fullCopies() - before.fullCopies());
-            long calls = census.deletions() - before.deletions();
-            deletedAt = calls > 2 * deletions && census.keys() < before.keys() ? census.at() : deletedAt;
-            deletions = calls;
-            // A save sets the count back, and a flush adds its keys. The rate before stands for such an interval.
-            boolean flushed = census.flushAlls() != before.flushAlls() || census.flushDbs() != before.flushDbs();
+            fullCopies += Math.max(0, sample.fullCopies() - before.fullCopies());
+            long deletes = sample.deletions() - before.deletions();
+            deleteBurstAtMillis = deletes > 2 * lastIntervalDeletes && sample.keys() < before.keys()
+                    ? sample.at()
+                    : deleteBurstAtMillis;
+            lastIntervalDeletes = deletes;
+            // A save resets the change counter, and a flush inflates it. The previous rate is kept for such an
+            // interval.
+            boolean flushed = sample.flushAlls() != before.flushAlls() || sample.flushDbs() != before.flushDbs();
             if (!flushed
                     && before.changes() >= 0
-                    && census.changes() >= before.changes()
-                    && census.at() > before.at()) {
-                writesPerSecond = Math.round(1e3 * (census.changes() - before.changes()) / (census.at() - before.at()));
+                    && sample.changes() >= before.changes()
+                    && sample.at() > before.at()) {
+                writesPerSecond = Math.round(1e3 * (sample.changes() - before.changes()) / (sample.at() - before.at()));
             }
         }
-        if (census.keys() < 0) {
+        if (sample.keys() < 0) {
             return null;
         }
-        Census replaced = counted();
+        DataSample baseline = lastSampleWithKeys();
         if (former == null
                 && before != null
-                && replaced != null
-                && !census.isSameProcess(replaced)
-                && stillLeads(replaced, shard)) {
-            former = new Former(replaced, check, census);
-            check = new LossCheck(null, 0);
+                && baseline != null
+                && !sample.isSameProcess(baseline)
+                && isStillActingAsPrimary(baseline, shard)) {
+            former = new FormerPrimary(baseline, detector, sample);
+            detector = new LossDetector(null, 0);
         }
-        Loss loss = check.next(census, shard);
-        if (loss == null && replaced != null && replaced.keys() > 0 && census.mayLackChanges(replaced)) {
-            doubtedAt = census.at();
+        Loss loss = detector.addSample(sample, shard);
+        if (loss == null && baseline != null && baseline.keys() > 0 && sample.mayLackChanges(baseline)) {
+            unverifiedRestartAtMillis = sample.at();
         }
         return loss;
     }
 
     /** Follows a former primary that still takes writes. Returns what is lost with it once it has stopped, and else null. */
     @Nullable
-    Loss followFormer(Shard shard, Function<Node, List<Census>> answers) {
-        Former replaced = former;
+    Loss checkFormerPrimary(Shard shard, Function<Node, List<DataSample>> samplesOf) {
+        FormerPrimary replaced = former;
         if (replaced == null) {
             return null;
         }
         shard.replicas().stream()
-                .filter(node -> node.address().toString().equals(replaced.census.server()))
-                .flatMap(node -> answers.apply(node).stream())
-                .filter(census -> census.isSameProcess(replaced.census) && census.keys() >= 0)
-                .forEach(census -> replaced.check.next(census, shard));
-        if (stillLeads(replaced.census, shard)) {
+                .filter(node -> node.address().toString().equals(replaced.sample.server()))
+                .flatMap(node -> samplesOf.apply(node).stream())
+                .filter(sample -> sample.isSameProcess(replaced.sample) && sample.keys() >= 0)
+                .forEach(sample -> replaced.detector.addSample(sample, shard));
+        if (isStillActingAsPrimary(replaced.sample, shard)) {
             return null;
         }
         former = null;
-        Census counted = counted();
-        boolean isBack = counted != null
-                && counted.isSameProcess(replaced.census)
-                && counted.history().equals(replaced.census.history());
-        return isBack ? null : replaced.check.next(replaced.successor, shard);
+        DataSample latest = lastSampleWithKeys();
+        boolean isBack = latest != null
+                && latest.isSameProcess(replaced.sample)
+                && latest.history().equals(replaced.sample.history());
+        return isBack ? null : replaced.detector.addSample(replaced.successor, shard);
     }
 
-    private static boolean stillLeads(Census census, Shard shard) {
+    private static boolean isStillActingAsPrimary(DataSample sample, Shard shard) {
         return shard.replicas().stream()
                 .anyMatch(node -> node.reachable()
-                        && census.process().equals(node.runId())
+                        && sample.process().equals(node.runId())
                         && node.info() != null
                         && node.info().role() == Role.PRIMARY);
     }
 
-    /** The present figures, which also become part of the past; null if no primary has given them since {@code freshSince}. */
-    WatchState.@Nullable Data show(Shard shard, long freshSince, long now) {
+    /** Appends the current statistics to the time series, and returns them; null without a fresh sample of a reachable primary. */
+    WatchState.@Nullable Data recordCurrentStats(Shard shard, long freshSinceMillis, long nowMillis) {
         slots = shard.slots();
-        seenAt = now;
+        seenAtMillis = nowMillis;
         Node primary = shard.primary();
-        if (last == null || last.at() < freshSince || primary == null || !primary.reachable()) {
+        if (lastSample == null || lastSample.at() < freshSinceMillis || primary == null || !primary.reachable()) {
             return null;
         }
         WatchState.Data data = new WatchState.Data(
-                known(last.keys()), known(last.usedBytes()), known(last.maxBytes()), writesPerSecond);
-        series.values().forEach(each -> each.add(data, now));
+                nullIfUnknown(lastSample.keys()),
+                nullIfUnknown(lastSample.usedBytes()),
+                nullIfUnknown(lastSample.maxBytes()),
+                writesPerSecond);
+        series.values().forEach(each -> each.add(data, nowMillis));
         return data;
     }
 
-    private static @Nullable Long known(long figure) {
-        return figure < 0 ? null : figure;
+    private static @Nullable Long nullIfUnknown(long value) {
+        return value < 0 ? null : value;
     }
 
     @Nullable
-    Census last() {
-        return last;
+    DataSample lastSample() {
+        return lastSample;
     }
 
-    /** The last census that has the keys. */
     @Nullable
-    Census counted() {
-        return check.last();
+    DataSample lastSampleWithKeys() {
+        return detector.last();
     }
 
     /** The fewest keys of each step that ends after a moment. */
-    LongStream keys(Range range, long since, long now) {
-        Series.Columns columns = columns("", range, now);
+    LongStream minKeysPerStep(Range range, long sinceMillis, long nowMillis) {
+        Series.Columns columns = columns("", range, nowMillis);
         return IntStream.range(0, columns.at().length)
-                .filter(step -> columns.at()[step] > since)
+                .filter(step -> columns.at()[step] > sinceMillis)
                 .mapToLong(step -> columns.keys()[step])
                 .filter(keys -> keys >= 0);
     }
 
-    /** The most keys that it has had since a moment, unless the applications have deleted them. */
-    long mostKeys(long since, long now) {
-        Census counted = counted();
-        long present = counted == null ? 0 : counted.keys();
+    /** The highest key count since the given time, or since the last burst of deletes if that is later. */
+    long peakKeys(long sinceMillis, long nowMillis) {
+        DataSample latest = lastSampleWithKeys();
+        long currentKeys = latest == null ? 0 : latest.keys();
         return Math.max(
-                present,
-                keys(Range.MINUTES, Math.max(since, deletedAt + 2 * Range.MINUTES.step()), now)
+                currentKeys,
+                minKeysPerStep(
+                                Range.MINUTES,
+                                Math.max(sinceMillis, deleteBurstAtMillis + 2 * Range.MINUTES.stepMillis()),
+                                nowMillis)
                         .max()
                         .orElse(0));
     }
 
     /** When the primary last started from files that may have lacked changes; 0 if never. */
-    long doubtedAt() {
-        return doubtedAt;
+    long unverifiedRestartAtMillis() {
+        return unverifiedRestartAtMillis;
     }
 
     /** How many full copies its primaries have begun in this run. */
@@ -202,24 +221,24 @@ final class ShardData {
         return fullCopies;
     }
 
-    long seenAt() {
-        return seenAt;
+    long seenAtMillis() {
+        return seenAtMillis;
     }
 
     /** How many slots it had in common with this shard. */
-    int shares(Shard shard) {
+    int countCommonSlots(Shard shard) {
         BitSet common = SlotRange.toSet(slots);
         common.and(SlotRange.toSet(shard.slots()));
         return common.cardinality();
     }
 
-    Series.Columns columns(String name, Range range, long now) {
-        return Objects.requireNonNull(series.get(range)).columns(name, now);
+    Series.Columns columns(String name, Range range, long nowMillis) {
+        return Objects.requireNonNull(series.get(range)).columns(name, nowMillis);
     }
 
     Saved saved() {
         Map<String, Series.Saved> steps = new HashMap<>();
-        series.forEach((range, each) -> steps.put(range.word, each.saved()));
-        return new Saved(slots, seenAt, doubtedAt, counted(), steps);
+        series.forEach((range, each) -> steps.put(range.label, each.saved()));
+        return new Saved(slots, seenAtMillis, unverifiedRestartAtMillis, lastSampleWithKeys(), steps);
     }
 }

@@ -17,27 +17,27 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Calls to the addresses that the user named. It uses the JDK's older client, which is the lighter one. */
+/** HTTP requests to user-configured URLs. Uses {@link HttpURLConnection}, which is lighter than the JDK's newer client. */
 public final class Http {
 
     public static final int LAST_PORT = 65_535;
 
-    private static final int LONGEST_BODY = 1 << 20;
+    private static final int MAX_BODY_BYTES = 1 << 20;
 
     private Http() {}
 
     /**
      * Reads an address. No message repeats it, because the address of a webhook is often its secret.
      *
-     * @param what names the address in a message
+     * @param description names the address in a message
      */
-    public static URI address(String text, String what) {
+    public static URI parseUrl(String text, String description) {
         try {
             URI uri = new URI(text.strip());
             boolean isHttp = "http".equalsIgnoreCase(uri.getScheme()) || "https".equalsIgnoreCase(uri.getScheme());
             if (isHttp && uri.getPort() <= LAST_PORT && uri.getRawAuthority() != null) {
                 if (uri.getRawAuthority().contains("@")) {
-                    throw new IllegalArgumentException(what + " is malformed. Expected no user before its host");
+                    throw new IllegalArgumentException(description + " is malformed. Expected no user before its host");
                 }
                 return uri;
             }
@@ -45,21 +45,21 @@ public final class Http {
             // refused below
         }
         throw new IllegalArgumentException(
-                what + " is malformed. Expected http://HOST:PORT or https://HOST/PATH, without spaces");
+                description + " is malformed. Expected http://HOST:PORT or https://HOST/PATH, without spaces");
     }
 
-    /** Asks for a body, and reads at most its first {@link #LONGEST_BODY} bytes. The body is empty unless the status is 200. */
+    /** Asks for a body, and reads at most its first {@link #MAX_BODY_BYTES} bytes. The body is empty unless the status is 200. */
     public static HttpReply get(URI uri, @Nullable String token, Duration timeout) throws IOException {
         HttpURLConnection connection = open(uri, null, timeout);
         if (token != null) {
             connection.setRequestProperty("Authorization", "Bearer " + token);
         }
-        int status = status(connection, timeout);
+        int status = awaitStatus(connection, timeout);
         if (status != HttpURLConnection.HTTP_OK) {
             connection.disconnect();
             return new HttpReply(status, "", new byte[0]);
         }
-        return new HttpReply(status, "", body(connection.getInputStream(), System.nanoTime() + timeout.toNanos()));
+        return new HttpReply(status, "", readBody(connection.getInputStream(), System.nanoTime() + timeout.toNanos()));
     }
 
     /**
@@ -67,14 +67,15 @@ public final class Http {
      *
      * @param retryAfter the header of that name
      */
-    public record Answer(int status, String body, @Nullable String retryAfter) {}
+    public record Response(
+            int status, String body, @Nullable String retryAfter) {}
 
     /**
      * Sends JSON.
      *
      * @throws ConnectException if nothing was sent; its cause says why
      */
-    public static Answer post(
+    public static Response post(
             URI uri, Map<String, String> headers, byte[] json, @Nullable HttpProxy proxy, Duration timeout)
             throws IOException {
         HttpURLConnection connection = open(uri, proxy, timeout);
@@ -88,9 +89,9 @@ public final class Http {
             try (OutputStream out = connection.getOutputStream()) {
                 out.write(json);
             }
-            int status = status(connection, timeout);
+            int status = awaitStatus(connection, timeout);
             String retryAfter = connection.getHeaderField("Retry-After");
-            return new Answer(status, text(connection, status, timeout), retryAfter);
+            return new Response(status, readText(connection, status, timeout), retryAfter);
         } finally {
             connection.disconnect();
         }
@@ -107,12 +108,12 @@ public final class Http {
     }
 
     /** Empty if the body breaks off: for some receivers the status alone says that they took the alarm. */
-    private static String text(HttpURLConnection connection, int status, Duration timeout) {
+    private static String readText(HttpURLConnection connection, int status, Duration timeout) {
         try {
             InputStream in = status < HttpURLConnection.HTTP_BAD_REQUEST
                     ? connection.getInputStream()
                     : connection.getErrorStream();
-            return in == null ? "" : new String(body(in, System.nanoTime() + timeout.toNanos()), UTF_8).strip();
+            return in == null ? "" : new String(readBody(in, System.nanoTime() + timeout.toNanos()), UTF_8).strip();
         } catch (IOException brokenOff) {
             return "";
         }
@@ -129,35 +130,35 @@ public final class Http {
     }
 
     /** The JDK's timeout holds for each read, so a server that trickles its answer could keep the caller for ever. */
-    private static int status(HttpURLConnection connection, Duration timeout) throws IOException {
+    private static int awaitStatus(HttpURLConnection connection, Duration timeout) throws IOException {
         connection.connect();
-        CompletableFuture<Boolean> late = new CompletableFuture<>();
-        var unused = late.completeOnTimeout(true, timeout.toMillis(), TimeUnit.MILLISECONDS)
-                .thenAccept(isLate -> {
-                    if (isLate) {
+        CompletableFuture<Boolean> expired = new CompletableFuture<>();
+        var unused = expired.completeOnTimeout(true, timeout.toMillis(), TimeUnit.MILLISECONDS)
+                .thenAccept(isExpired -> {
+                    if (isExpired) {
                         connection.disconnect();
                     }
                 });
         try {
             int status = connection.getResponseCode();
-            if (late.complete(false)) {
+            if (expired.complete(false)) {
                 return status;
             }
         } catch (IOException | RuntimeException e) { // the JDK throws either if another thread disconnects
-            if (late.complete(false)) {
+            if (expired.complete(false)) {
                 throw e;
             }
         }
         throw timedOut();
     }
 
-    private static byte[] body(InputStream in, long deadline) throws IOException {
+    private static byte[] readBody(InputStream in, long deadlineNanos) throws IOException {
         ByteArrayOutputStream body = new ByteArrayOutputStream();
         byte[] part = new byte[4096];
         try (in) {
-            for (int count = in.read(part); count >= 0 && body.size() < LONGEST_BODY; count = in.read(part)) {
+            for (int count = in.read(part); count >= 0 && body.size() < MAX_BODY_BYTES; count = in.read(part)) {
                 body.write(part, 0, count);
-                if (System.nanoTime() - deadline > 0) {
+                if (System.nanoTime() - deadlineNanos > 0) {
                     throw timedOut();
                 }
             }

@@ -15,26 +15,26 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** The proxy that {@code HTTPS_PROXY} or {@code HTTP_PROXY} names. The JDK does not read these variables. */
-public record HttpProxy(String host, int port, @Nullable Login login) {
+public record HttpProxy(String host, int port, @Nullable UrlCredentials login) {
 
     private static final String IPV4 = "\\d{1,3}(?:\\.\\d{1,3}){3}";
-    private static final Pattern NETWORK = Pattern.compile("(" + IPV4 + ")/([12]?\\d|3[0-2])");
+    private static final Pattern CIDR = Pattern.compile("(" + IPV4 + ")/([12]?\\d|3[0-2])");
 
     /** Null if the call goes straight to its target. */
     public static @Nullable HttpProxy of(URI target, Map<String, String> environment) {
         String variable = target.getScheme().toUpperCase(Locale.ROOT) + "_PROXY";
-        String value = value(variable, environment);
+        String value = readVariable(variable, environment);
         if (value.isEmpty()
-                || Arrays.stream(value("NO_PROXY", environment).split("[,\\s]+"))
-                        .anyMatch(entry -> exempts(entry, target))) {
+                || Arrays.stream(readVariable("NO_PROXY", environment).split("[,\\s]+"))
+                        .anyMatch(entry -> matchesNoProxyEntry(entry, target))) {
             return null;
         }
         String url = value.contains("://") ? value : "http://" + value;
         if (!url.startsWith("http://")) {
             throw new IllegalArgumentException(variable + " names another kind of proxy. Expected http://HOST:PORT");
         }
-        URI uri = Http.address(Login.removedFrom(url), variable);
-        Login login = Login.in(url);
+        URI uri = Http.parseUrl(UrlCredentials.stripFrom(url), variable);
+        UrlCredentials login = UrlCredentials.parse(url);
         if (login != null) {
             // By default the JDK withholds a login from the proxy of an HTTPS call. It reads this before its first
             // call.
@@ -43,17 +43,17 @@ public record HttpProxy(String host, int port, @Nullable Login login) {
         return new HttpProxy(host(uri), port(uri), login);
     }
 
-    private static String value(String variable, Map<String, String> environment) {
+    private static String readVariable(String variable, Map<String, String> environment) {
         String lower = environment.getOrDefault(variable.toLowerCase(Locale.ROOT), "");
         return (lower.isBlank() ? environment.getOrDefault(variable, "") : lower).strip();
     }
 
-    private static boolean exempts(String entry, URI target) {
+    private static boolean matchesNoProxyEntry(String entry, URI target) {
         String host = host(target).replaceAll("[\\[\\]]", "");
-        Matcher network = NETWORK.matcher(entry);
+        Matcher network = CIDR.matcher(entry);
         if (network.matches()) {
-            int free = 32 - Integer.parseInt(network.group(2));
-            return host.matches(IPV4) && number(host) >> free == number(network.group(1)) >> free;
+            int hostBits = 32 - Integer.parseInt(network.group(2));
+            return host.matches(IPV4) && ipv4ToLong(host) >> hostBits == ipv4ToLong(network.group(1)) >> hostBits;
         }
         String name = entry.toLowerCase(Locale.ROOT).replaceAll("^\\*?\\.|[\\[\\]]", "");
         return name.equals("*")
@@ -61,7 +61,7 @@ public record HttpProxy(String host, int port, @Nullable Login login) {
                 || ("." + host + ":" + port(target)).endsWith("." + name);
     }
 
-    private static long number(String address) {
+    private static long ipv4ToLong(String address) {
         return Arrays.stream(address.split("\\.")).mapToLong(Long::parseLong).reduce(0, (high, low) -> high << 8 | low);
     }
 
@@ -78,22 +78,22 @@ public record HttpProxy(String host, int port, @Nullable Login login) {
     HttpURLConnection open(URI target) throws IOException {
         HttpURLConnection connection = (HttpURLConnection) target.toURL()
                 .openConnection(new Proxy(Proxy.Type.HTTP, InetSocketAddress.createUnresolved(host, port)));
-        Login known = login;
-        if (known != null && target.getScheme().equalsIgnoreCase("http")) {
-            connection.setRequestProperty("Proxy-Authorization", known.basic());
-        } else if (known != null) {
+        UrlCredentials credentials = login;
+        if (credentials != null && target.getScheme().equalsIgnoreCase("http")) {
+            connection.setRequestProperty("Proxy-Authorization", credentials.basicAuthHeader());
+        } else if (credentials != null) {
             connection.setAuthenticator(new Authenticator() {
-                private boolean asked;
+                private boolean attempted;
 
                 /** Only once, or the JDK would present a wrong password twenty times. */
                 @Override
                 protected @Nullable PasswordAuthentication getPasswordAuthentication() {
-                    if (asked || getRequestorType() != RequestorType.PROXY) {
+                    if (attempted || getRequestorType() != RequestorType.PROXY) {
                         return null;
                     }
-                    asked = true;
+                    attempted = true;
                     return new PasswordAuthentication(
-                            known.user(), known.password().toCharArray());
+                            credentials.user(), credentials.password().toCharArray());
                 }
             });
         }

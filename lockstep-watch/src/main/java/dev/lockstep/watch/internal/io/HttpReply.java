@@ -8,7 +8,7 @@ import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 
 /** The answer to one HTTP request. */
 @SuppressWarnings("ArrayRecordComponent") // nobody compares replies, and many requests share one body
-public record HttpReply(int status, String type, byte[] body) {
+public record HttpReply(int status, String contentType, byte[] body) {
 
     public static HttpReply text(int status, String line) {
         return new HttpReply(status, "text/plain; charset=utf-8", (line + "\n").getBytes(UTF_8));

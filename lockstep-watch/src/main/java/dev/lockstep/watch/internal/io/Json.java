@@ -22,7 +22,7 @@ public final class Json {
     private Json() {}
 
     /** A record passes the fields that every release writes. The reader then refuses JSON that lacks one. */
-    public static void required(Object... fields) {
+    public static void requireFields(Object... fields) {
         for (Object field : fields) {
             Objects.requireNonNull(field, "a field is missing");
         }

@@ -4,12 +4,12 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 
-/** Makes threads that have a name and keep no JVM alive, and waits for their end. */
+/** Creates named daemon threads, and waits for executors to terminate. */
 public final class Threads {
 
     private Threads() {}
 
-    public static ThreadFactory named(String name) {
+    public static ThreadFactory daemonFactory(String name) {
         return task -> {
             Thread thread = new Thread(task, name);
             thread.setDaemon(true);
@@ -17,10 +17,10 @@ public final class Threads {
         };
     }
 
-    /** Waits for threads that were told to end, and returns whether they have. */
-    public static boolean awaitEnd(ExecutorService threads, long seconds) {
+    /** Waits for an executor that was shut down, and returns whether it has terminated. */
+    public static boolean awaitTermination(ExecutorService executor, long seconds) {
         try {
-            return threads.awaitTermination(seconds, TimeUnit.SECONDS);
+            return executor.awaitTermination(seconds, TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return false;

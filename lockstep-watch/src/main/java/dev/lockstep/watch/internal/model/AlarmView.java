@@ -6,13 +6,13 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The alarms that were sent, wait or failed. docs/json.md explains the fields.
+ * The delivery status of recent alarms, as shown on the web page and in the JSON API. docs/json.md explains the fields.
  *
- * @param alarms the latest ones, newest first
+ * @param alarms the latest deliveries, newest first
  */
 public record AlarmView(List<Delivery> alarms, List<Receiver> receivers) {
 
-    public static final int MOST = 100;
+    public static final int MAX_DELIVERIES = 100;
 
     /** One alarm at one receiver. */
     public record Delivery(
@@ -33,7 +33,7 @@ public record AlarmView(List<Delivery> alarms, List<Receiver> receivers) {
         public static final String FAILED = "failed";
 
         public Delivery {
-            Json.required(at, name, status, code, severity, where, summary, receiver, outcome);
+            Json.requireFields(at, name, status, code, severity, where, summary, receiver, outcome);
         }
     }
 

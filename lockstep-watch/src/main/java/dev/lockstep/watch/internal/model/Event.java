@@ -8,13 +8,13 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Something that happened in a shard, and what it cost. docs/json.md explains the kinds.
+ * An entry in a shard's event log, such as a failover, an outage or a data loss. Serialized as JSON; docs/json.md explains the kinds.
  *
  * @param former the primary that {@code server} took over from
  * @param outageMillis for a failover: from the last write at the former primary to the first at the new one
  * @param keptUntil nothing that was written before this moment is lost
- * @param lostBytes at least so much of the former primary's stream is lost; null if no loss was seen
- * @param cause of lost data, as {@link Loss} names it
+ * @param lostBytes a lower bound on the lost part of the former primary's replication stream; null if no loss was seen
+ * @param cause why data was lost; one of the constants of {@link Loss}
  */
 public record Event(
         Instant at,
@@ -32,14 +32,19 @@ public record Event(
     public static final String FAILOVER = "failover";
     public static final String SWITCHOVER = "switchover";
     public static final String OUTAGE = "outage";
+    /** The primary has restarted with an unrelated replication ID. */
     public static final String NEW_HISTORY = "new-history";
+    /** Another process is the primary, after a failover or a restart that could not be distinguished. */
     public static final String NEW_PROCESS = "new-process";
+
     public static final String NO_ANSWER = "no-answer";
+    /** An unreachable node is reachable again. */
     public static final String ANSWERS = "answers";
+
     public static final String FULL_COPY = "full-copy";
 
     public Event {
-        Json.required(at, kind, shard, server);
+        Json.requireFields(at, kind, shard, server);
     }
 
     public Event(
@@ -54,9 +59,9 @@ public record Event(
         this(at, kind, shard, server, former, outageMillis, keptUntil, lostBytes, null, null, null);
     }
 
-    public static Event of(long at, Loss loss) {
+    public static Event of(long atMillis, Loss loss) {
         return new Event(
-                Instant.ofEpochMilli(at),
+                Instant.ofEpochMilli(atMillis),
                 Loss.CODE,
                 loss.shard(),
                 loss.server(),
@@ -69,15 +74,15 @@ public record Event(
                 loss.cause());
     }
 
-    public static Event of(long at, String kind, String shard, String server) {
-        return new Event(Instant.ofEpochMilli(at), kind, shard, server, null, null, null, null);
+    public static Event of(long atMillis, String kind, String shard, String server) {
+        return new Event(Instant.ofEpochMilli(atMillis), kind, shard, server, null, null, null, null);
     }
 
-    public Event lasting(long millis) {
+    public Event withOutageMillis(long millis) {
         return new Event(at, kind, shard, server, former, Math.max(0, millis), keptUntil, lostBytes);
     }
 
-    public Event inShard(String name) {
+    public Event withShard(String name) {
         return new Event(
                 at, kind, name, server, former, outageMillis, keptUntil, lostBytes, keysBefore, keysAfter, cause);
     }

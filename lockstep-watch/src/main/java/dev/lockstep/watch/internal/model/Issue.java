@@ -12,7 +12,16 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** A {@link Finding}, and since when it holds. */
+/**
+ * An active {@link Finding} (a detected problem), with the time since which it has been active. Serialized as JSON.
+ *
+ * @param code the rule that found it, such as {@code replica-down}
+ * @param severity {@code note}, {@code warn} or {@code error}
+ * @param where the affected server, shard or deployment
+ * @param seen what was observed
+ * @param matters the impact
+ * @param cure how to fix it
+ */
 public record Issue(
         String code,
         String severity,
@@ -27,17 +36,18 @@ public record Issue(
     private static final List<String> HEALTH = List.of("ok", "warn", "error");
 
     public Issue {
-        Json.required(code, where, seen, matters, cure, since, levelOf(severity));
+        Json.requireFields(code, where, seen, matters, cure, since, levelOf(severity));
     }
 
-    /** The findings as issues, one for each identity. An issue that held before keeps its beginning. */
-    public static List<Issue> following(List<Issue> before, List<Finding> findings, long now) {
+    /** Converts findings to issues, one per identity. An issue that is also in {@code before} keeps its start time. */
+    public static List<Issue> fromFindings(List<Issue> before, List<Finding> findings, long nowMillis) {
         Map<List<String>, Instant> since = new LinkedHashMap<>();
         before.forEach(issue -> since.put(issue.identity(), issue.since));
         Map<List<String>, Issue> issues = new LinkedHashMap<>();
         for (Finding finding : findings) {
-            Issue fresh = of(finding, Instant.ofEpochMilli(now));
-            issues.merge(fresh.identity(), of(finding, since.getOrDefault(fresh.identity(), fresh.since)), Issue::and);
+            Issue fresh = of(finding, Instant.ofEpochMilli(nowMillis));
+            issues.merge(
+                    fresh.identity(), of(finding, since.getOrDefault(fresh.identity(), fresh.since)), Issue::mergeWith);
         }
         return worstFirst(List.copyOf(issues.values()));
     }
@@ -56,14 +66,14 @@ public record Issue(
     }
 
     /** One rule may find several things at one server, such as two settings that differ. */
-    private Issue and(Issue other) {
+    private Issue mergeWith(Issue other) {
         String cures = cure.contains(other.cure) ? cure : cure + "\n" + other.cure;
         return new Issue(code, severity, where, shard, server, seen + "\n" + other.seen, matters, cures, since);
     }
 
-    /** One list of several. Of two issues that are the same one, the first stays. */
+    /** Merges lists. Of two issues with the same identity, the first is kept. */
     @SafeVarargs
-    public static List<Issue> together(List<Issue>... lists) {
+    public static List<Issue> union(List<Issue>... lists) {
         Map<List<String>, Issue> all = new LinkedHashMap<>();
         for (List<Issue> list : lists) {
             list.forEach(issue -> all.putIfAbsent(issue.identity(), issue));
@@ -71,7 +81,7 @@ public record Issue(
         return worstFirst(List.copyOf(all.values()));
     }
 
-    /** Lost data comes before all else. */
+    /** Sorts by severity, and within it data losses first. */
     static List<Issue> worstFirst(List<Issue> issues) {
         return issues.stream()
                 .sorted(Comparator.comparing(Issue::level)
@@ -81,7 +91,7 @@ public record Issue(
     }
 
     /** 0 if there are only notes, 1 for a warning, 2 for an error. */
-    public static int worst(List<Issue> issues) {
+    public static int worstRank(List<Issue> issues) {
         int worst = 0;
         for (Issue issue : issues) {
             worst = Math.max(worst, HEALTH.indexOf(issue.severity));
@@ -102,7 +112,7 @@ public record Issue(
         return finding(shard);
     }
 
-    /** The same in a shard that has this name now. */
+    /** Converts it to a finding, with the shard's current name. */
     public Finding finding(@Nullable String inShard) {
         return new Finding(code, level(), where, inShard, server, seen, matters, cure);
     }

@@ -9,11 +9,13 @@ import java.time.Instant;
 import java.util.Locale;
 
 /**
- * Data that a shard has lost.
+ * A detected data loss in one shard. Stored as JSON.
  *
- * @param at names the event. Shards that lose their data together have the same
- * @param label the shard's name for people, as it was then
- * @param writes at least so many writes are lost; 0 if only the keys tell
+ * @param at when it was detected, which also identifies it. Shards that lose data together share this time
+ * @param label the shard's display name at that time
+ * @param cause one of the constants below
+ * @param writes a lower bound on the lost writes; 0 if only the key count shows the loss
+ * @param keptUntil the latest moment to restore from a backup
  */
 public record Loss(
         Instant at,
@@ -27,7 +29,7 @@ public record Loss(
         Instant keptUntil) {
 
     public static final String CODE = "data-lost";
-    public static final Duration TOLD_FOR = Duration.ofDays(1);
+    public static final Duration RETENTION = Duration.ofDays(1);
 
     public static final String FLUSH = "flush";
     public static final String RESTART = "restart";
@@ -36,15 +38,15 @@ public record Loss(
     public static final String UNSEEN = "unseen";
 
     public Loss {
-        Json.required(at, shard, label, server, cause, keptUntil);
+        Json.requireFields(at, shard, label, server, cause, keptUntil);
     }
 
-    /** A loss names its moments in whole seconds, as people type them. */
-    public static Instant second(long millis) {
+    /** Times are whole seconds, because users type them into options. */
+    public static Instant truncateToSecond(long millis) {
         return Instant.ofEpochSecond(millis / 1_000);
     }
 
-    public Loss with(Instant moment, String name) {
+    public Loss withTimeAndShard(Instant moment, String name) {
         return new Loss(moment, name, label, server, cause, keysBefore, keysAfter, writes, keptUntil);
     }
 
@@ -58,7 +60,7 @@ public record Loss(
         if (writes == 0 && keysAfter >= keysBefore) {
             lost = String.format(Locale.ROOT, "more than half of the memory is gone, and %s", keys);
         }
-        String how = switch (cause) {
+        String causeText = switch (cause) {
             case FLUSH -> "primary " + server + " was flushed";
             case RESTART -> "primary " + server + " came back from a restart without its latest data";
             case FAILOVER -> "primary " + server + " took over without the latest data";
@@ -71,7 +73,7 @@ public record Loss(
                 label + ", " + at,
                 shard,
                 server,
-                lost + ": " + how,
+                lost + ": " + causeText,
                 "Its replicas follow it, so they lose the same. Applications miss that data, or read older values",
                 "If you have a backup, restore " + keptUntil + " or an earlier moment (docs/backup.md).\n"
                         + "This finding stays for a day. To end it sooner, start watch with --accept "

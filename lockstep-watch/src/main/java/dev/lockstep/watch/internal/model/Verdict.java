@@ -5,17 +5,20 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The issues of a deployment, a copy or a backup: those that count, and those that the user has accepted. */
+/**
+ * The issues of a monitored deployment, copy or backup, split into those that affect its health and those that the user has silenced with
+ * {@code --accept}.
+ */
 public record Verdict(List<Issue> findings, List<WatchState.Accepted> accepted) {
 
-    public static Verdict of(String name, List<Issue> issues, List<Acceptance> acceptances, long now) {
+    public static Verdict of(String name, List<Issue> issues, List<Acceptance> acceptances, long nowMillis) {
         if (acceptances.isEmpty()) {
             return new Verdict(issues, List.of());
         }
         List<Issue> findings = new ArrayList<>();
         List<WatchState.Accepted> accepted = new ArrayList<>();
         for (Issue issue : issues) {
-            Acceptance.of(acceptances, name, issue.finding(), Instant.ofEpochMilli(now))
+            Acceptance.of(acceptances, name, issue.finding(), Instant.ofEpochMilli(nowMillis))
                     .ifPresentOrElse(
                             each -> accepted.add(new WatchState.Accepted(issue, each.until())),
                             () -> findings.add(issue));
@@ -24,6 +27,6 @@ public record Verdict(List<Issue> findings, List<WatchState.Accepted> accepted) 
     }
 
     public String health() {
-        return Issue.health(Issue.worst(findings));
+        return Issue.health(Issue.worstRank(findings));
     }
 }

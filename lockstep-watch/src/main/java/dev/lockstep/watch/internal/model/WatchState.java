@@ -9,7 +9,14 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** All that is known at one moment, worst first. The page, the JSON and the meters are made of it; docs/json.md explains the fields. */
+/**
+ * A snapshot of everything that {@link Watch} monitors, with the least healthy entries first. It is the JSON of the state endpoint, and the
+ * source of the web page and the metrics; docs/json.md explains the fields.
+ *
+ * @param health {@code ok}, {@code warn} or {@code error}
+ * @param examined whether everything has been checked at least once
+ * @param copies the running {@code lockstep sync} jobs
+ */
 public record WatchState(
         int schemaVersion,
         String version,
@@ -22,7 +29,13 @@ public record WatchState(
         List<AlarmView.Delivery> alarms,
         List<AlarmView.Receiver> receivers) {
 
-    /** One deployment. */
+    /**
+     * One Redis deployment.
+     *
+     * @param reached whether any of its servers is reachable
+     * @param unkeptPromises the client guarantees that do not hold there, with the reasons
+     * @param limits sentences about those, and about what cannot be monitored
+     */
     public record DeploymentState(
             String name,
             String uri,
@@ -49,14 +62,14 @@ public record WatchState(
             @Nullable Data data,
             List<NodeState> nodes) {}
 
-    /** What a primary holds and does. A limit of 0 is none. */
+    /** A primary's data statistics. A {@code maxBytes} of 0 means no limit. */
     public record Data(
             @Nullable Long keys,
             @Nullable Long usedBytes,
             @Nullable Long maxBytes,
             @Nullable Long writesPerSecond) {}
 
-    /** A finding that the user lives with. */
+    /** A finding that the user has silenced. */
     public record Accepted(Issue finding, @Nullable Instant until) {}
 
     /** One data node. */
@@ -73,6 +86,7 @@ public record WatchState(
         public static final String FULL_COPY = "full-copy";
         public static final String LINK_DOWN = "link-down";
         public static final String NO_ANSWER = "no-answer";
+        /** A replica that is visible only in its primary's INFO. */
         public static final String HIDDEN = "hidden";
     }
 
@@ -135,12 +149,12 @@ public record WatchState(
             @Nullable String silence,
             @Nullable CopyState state) {
 
-        public static final String ANSWERS = "answers";
-        public static final String SILENT = "silent";
+        public static final String REACHABLE = "answers";
+        public static final String UNREACHABLE = "silent";
         public static final String MISSING = "missing";
-        public static final String TWICE = "twice";
+        public static final String DUPLICATE = "twice";
 
-        /** It is no member, or one of another number of members. */
+        /** The process is not a member, or reports a different member count. */
         public static final String FOREIGN = "foreign";
     }
 

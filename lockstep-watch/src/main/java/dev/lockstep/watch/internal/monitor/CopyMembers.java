@@ -13,80 +13,83 @@ import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Makes one copy of what the addresses of its members have answered. Pure functions. */
+/**
+ * Combines the states of the members of one copy. A copy is a running {@code lockstep sync} job. It may be split into several processes,
+ * its members, which are named "index/count", such as 0/3.
+ */
 final class CopyMembers {
 
     private static final List<String> PHASES = List.of("connecting", "full-copy", "catch-up", "live");
 
     /**
-     * What one address has answered.
+     * The result of polling one URL.
      *
-     * @param state its last answer; null if it never gave one
-     * @param silence why it does not answer now; null if it does
+     * @param state its last reported state; null if it never replied
+     * @param error why it is unreachable now; null if it is reachable
      */
-    record Answer(
-            String url, @Nullable CopyState state, @Nullable String silence) {
+    record PollResult(
+            String url, @Nullable CopyState state, @Nullable String error) {
 
         @Nullable
         String member() {
             return state == null ? null : state.member();
         }
 
-        private MemberView as(@Nullable String member, String status) {
-            return new MemberView(member, url, status, silence, state);
+        private MemberView toView(@Nullable String member, String status) {
+            return new MemberView(member, url, status, error, state);
         }
     }
 
     private CopyMembers() {}
 
     /** Each member by its number, and then the addresses that belong to no number. Empty for a copy of one process. */
-    static List<MemberView> of(List<Answer> answers) {
-        if (answers.size() == 1 && answers.get(0).member() == null) {
+    static List<MemberView> of(List<PollResult> results) {
+        if (results.size() == 1 && results.get(0).member() == null) {
             return List.of();
         }
-        List<Answer> present =
-                answers.stream().filter(each -> each.silence() == null).toList();
-        List<Answer> silent =
-                answers.stream().filter(each -> each.silence() != null).toList();
-        Map<String, List<Answer>> places = places(present.isEmpty() ? silent : present);
-        List<MemberView> others = new ArrayList<>();
-        for (Answer answer : present) {
-            List<Answer> place = places.get(answer.member());
-            if (place == null) {
-                others.add(answer.as(answer.member(), MemberView.FOREIGN));
+        List<PollResult> reachable =
+                results.stream().filter(each -> each.error() == null).toList();
+        List<PollResult> unreachable =
+                results.stream().filter(each -> each.error() != null).toList();
+        Map<String, List<PollResult>> resultsByMember = expectedMembers(reachable.isEmpty() ? unreachable : reachable);
+        List<MemberView> foreign = new ArrayList<>();
+        for (PollResult result : reachable) {
+            List<PollResult> memberResults = resultsByMember.get(result.member());
+            if (memberResults == null) {
+                foreign.add(result.toView(result.member(), MemberView.FOREIGN));
             } else {
-                place.add(answer);
+                memberResults.add(result);
             }
         }
-        List<Answer> nameless = new ArrayList<>();
-        for (Answer answer : silent) {
-            List<Answer> place = places.get(answer.member());
-            (place != null && place.isEmpty() ? place : nameless).add(answer);
+        List<PollResult> unidentified = new ArrayList<>();
+        for (PollResult result : unreachable) {
+            List<PollResult> memberResults = resultsByMember.get(result.member());
+            (memberResults != null && memberResults.isEmpty() ? memberResults : unidentified).add(result);
         }
-        List<List<Answer>> vacant =
-                places.values().stream().filter(List::isEmpty).toList();
-        if (vacant.size() == 1 && nameless.size() == 1) { // one cause, which should raise one alarm
-            vacant.get(0).add(nameless.remove(0));
+        List<List<PollResult>> missingMembers =
+                resultsByMember.values().stream().filter(List::isEmpty).toList();
+        if (missingMembers.size() == 1 && unidentified.size() == 1) { // one cause, which should raise one alarm
+            missingMembers.get(0).add(unidentified.remove(0));
         }
         List<MemberView> members = new ArrayList<>();
-        places.forEach((member, place) -> {
-            if (place.isEmpty()) {
+        resultsByMember.forEach((member, memberResults) -> {
+            if (memberResults.isEmpty()) {
                 members.add(new MemberView(member, null, MemberView.MISSING, null, null));
             }
-            String status = place.size() > 1 ? MemberView.TWICE : MemberView.ANSWERS;
-            place.forEach(
-                    answer -> members.add(answer.as(member, answer.silence() == null ? status : MemberView.SILENT)));
+            String status = memberResults.size() > 1 ? MemberView.DUPLICATE : MemberView.REACHABLE;
+            memberResults.forEach(result ->
+                    members.add(result.toView(member, result.error() == null ? status : MemberView.UNREACHABLE)));
         });
-        members.addAll(others);
-        nameless.forEach(answer -> members.add(answer.as(null, MemberView.SILENT)));
+        members.addAll(foreign);
+        unidentified.forEach(result -> members.add(result.toView(null, MemberView.UNREACHABLE)));
         return members;
     }
 
-    /** An empty place for each member. If the answers differ in the number of members, the most frequent one counts. */
-    private static Map<String, List<Answer>> places(List<Answer> answers) {
+    /** An empty list for each member name. If the results disagree on the member count, the most frequent count wins. */
+    private static Map<String, List<PollResult>> expectedMembers(List<PollResult> results) {
         Map<Integer, Integer> votes = new LinkedHashMap<>();
-        for (Answer answer : answers) {
-            String member = answer.member();
+        for (PollResult result : results) {
+            String member = result.member();
             if (member != null) {
                 votes.merge(Integer.valueOf(member.substring(member.indexOf('/') + 1)), 1, Integer::sum);
             }
@@ -95,23 +98,23 @@ final class CopyMembers {
                 .max(Map.Entry.comparingByValue())
                 .map(Map.Entry::getKey)
                 .orElse(0);
-        Map<String, List<Answer>> places = new LinkedHashMap<>();
+        Map<String, List<PollResult>> resultsByMember = new LinkedHashMap<>();
         for (int index = 0; index < count; index++) {
-            places.put(index + "/" + count, new ArrayList<>());
+            resultsByMember.put(index + "/" + count, new ArrayList<>());
         }
-        return places;
+        return resultsByMember;
     }
 
     /** Whether every member answers at exactly one address, and no address has anything else. */
     static boolean isComplete(List<MemberView> members) {
-        return members.stream().allMatch(member -> member.status().equals(MemberView.ANSWERS));
+        return members.stream().allMatch(member -> member.status().equals(MemberView.REACHABLE));
     }
 
     /**
      * The sum over the members that answer, with the phase and the times of the one that is furthest behind. An incomplete copy is
      * connecting, and has no figures. Null if no address answers.
      */
-    static @Nullable CopyState together(List<MemberView> members) {
+    static @Nullable CopyState aggregate(List<MemberView> members) {
         List<CopyState> states = members.stream()
                 .filter(member -> member.silence() == null)
                 .map(MemberView::state)
@@ -149,9 +152,9 @@ final class CopyMembers {
 
     /** Null if no member has the figure. */
     private static @Nullable Long merged(
-            List<CopyState> states, Function<CopyState, @Nullable Long> figure, BinaryOperator<Long> merge) {
+            List<CopyState> states, Function<CopyState, @Nullable Long> metric, BinaryOperator<Long> merge) {
         return states.stream()
-                .map(figure)
+                .map(metric)
                 .filter(Objects::nonNull)
                 .reduce(merge)
                 .orElse(null);
@@ -165,11 +168,11 @@ final class CopyMembers {
                 .toList();
         Comparison worst = all.stream()
                 .max(Comparator.<Comparison, Boolean>comparing(each -> each.different() > 0)
-                        .thenComparing(CopyRules::failed)
+                        .thenComparing(CopyRules::checkFailedComparison)
                         .thenComparing(each -> !each.verdict().equals("equal"))
                         .thenComparing(Comparison::at, Comparator.reverseOrder()))
                 .orElse(null);
-        if (worst == null || CopyRules.failed(worst)) {
+        if (worst == null || CopyRules.checkFailedComparison(worst)) {
             return worst;
         }
         if (worst.different() == 0 && all.size() < members) {

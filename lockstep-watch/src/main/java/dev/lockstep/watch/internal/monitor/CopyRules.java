@@ -18,11 +18,14 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Decides what is wrong with one running copy. Time is an argument. */
+/**
+ * Derives the findings (problems to report) of one copy, a running {@code lockstep sync} job, from its reported state. A copy may consist
+ * of several processes, its members.
+ */
 public final class CopyRules {
 
-    /** A copy rides out a failover or a restart by itself, so a finding must last this long. */
-    public static final long PATIENCE = 5_000;
+    /** A copy recovers from a failover or a restart by itself, so a problem must last this long to be reported. */
+    public static final long DEBOUNCE_MILLIS = 5_000;
 
     private static final String UNREACHABLE = "copy-unreachable";
     private static final String BEHIND = "copy-behind";
@@ -34,50 +37,50 @@ public final class CopyRules {
     public static final List<String> CODES = List.of(UNREACHABLE, INCOMPLETE, HINDERED, BEHIND, DIFFERS, UNVERIFIED);
 
     private final String where;
-    private final Duration mostLag;
-    private final Map<String, Long> firstSeen = new HashMap<>();
+    private final Duration maxLag;
+    private final Map<String, Long> firstSeenMillisByCode = new HashMap<>();
 
-    /** When the first of the comparisons failed that have failed in a row. */
+    /** When the current run of failed source-target comparisons began. */
     private @Nullable Instant firstFailure;
 
-    public CopyRules(String name, Duration mostLag) {
+    public CopyRules(String name, Duration maxLag) {
         this.where = "the copy " + name;
-        this.mostLag = mostLag;
+        this.maxLag = maxLag;
     }
 
-    /** What the state cannot tell stays as it was, so that no alarm is resolved before its cause is gone. */
-    public List<Issue> answered(CopyState state, List<Issue> before, long now) {
-        return lasting(found(state, before), before, now);
+    /** Evaluates a reachable copy. Findings that its state cannot decide are kept, so that no alarm is resolved prematurely. */
+    public List<Issue> evaluate(CopyState state, List<Issue> previous, long nowMillis) {
+        return debounce(findProblems(state, previous), previous, nowMillis);
     }
 
-    private List<Finding> found(CopyState state, List<Issue> before) {
-        List<Finding> found = new ArrayList<>();
+    private List<Finding> findProblems(CopyState state, List<Issue> previous) {
+        List<Finding> findings = new ArrayList<>();
         if (state.problem() != null) {
-            found.add(finding(
+            findings.add(finding(
                     HINDERED,
                     Severity.ERROR,
                     where + " makes no progress: " + state.problem(),
                     "The target gets no new writes. If the spool fills up, everything must be copied again.",
                     "Remove the cause. The copy then goes on by itself."));
         }
-        Long lag = state.lagMillis();
-        if (lag == null || state.problem() != null) {
-            found.addAll(kept(BEHIND, before));
-        } else if (lag > mostLag.toMillis()) {
-            found.add(finding(
+        Long lagMillis = state.lagMillis();
+        if (lagMillis == null || state.problem() != null) {
+            findings.addAll(previousWithCode(BEHIND, previous));
+        } else if (lagMillis > maxLag.toMillis()) {
+            findings.add(finding(
                     BEHIND,
                     Severity.WARN,
-                    String.format(Locale.ROOT, "%s is %.1f s behind its source", where, lag / 1e3),
+                    String.format(Locale.ROOT, "%s is %.1f s behind its source", where, lagMillis / 1e3),
                     "Readers of the target get old data. If the source is lost now, the target lacks the latest writes.",
                     "Raise or remove the copy's --rate, and check the load of the target and of the network."));
         }
-        found.addAll(compared(state.comparison(), before));
-        return found;
+        findings.addAll(checkComparison(state.comparison(), previous));
+        return findings;
     }
 
-    private List<Finding> compared(@Nullable Comparison last, List<Issue> before) {
-        if (last != null && failed(last)) {
-            return failed(last, before);
+    private List<Finding> checkComparison(@Nullable Comparison last, List<Issue> previous) {
+        if (last != null && checkFailedComparison(last)) {
+            return checkFailedComparison(last, previous);
         }
         firstFailure = null;
         if (last == null || last.different() == 0) {
@@ -98,11 +101,12 @@ public final class CopyRules {
     }
 
     /** A failover may break one comparison, so only the second failure in a row counts. */
-    private List<Finding> failed(Comparison last, List<Issue> before) {
+    private List<Finding> checkFailedComparison(Comparison last, List<Issue> previous) {
         firstFailure = Objects.requireNonNullElse(firstFailure, last.at());
-        List<Finding> found = new ArrayList<>(kept(DIFFERS, before));
-        if (!last.at().equals(firstFailure) || !kept(UNVERIFIED, before).isEmpty()) {
-            found.add(finding(
+        List<Finding> findings = new ArrayList<>(previousWithCode(DIFFERS, previous));
+        if (!last.at().equals(firstFailure)
+                || !previousWithCode(UNVERIFIED, previous).isEmpty()) {
+            findings.add(finding(
                     UNVERIFIED,
                     Severity.WARN,
                     "the comparisons of " + where + " keep failing"
@@ -110,19 +114,19 @@ public final class CopyRules {
                     "Nobody would notice if the target differed from the source.",
                     "Remove the cause, which the copy's log names. The copy tries again within five minutes."));
         }
-        return found;
+        return findings;
     }
 
-    private static List<Finding> kept(String code, List<Issue> before) {
-        return before.stream()
+    private static List<Finding> previousWithCode(String code, List<Issue> previous) {
+        return previous.stream()
                 .filter(issue -> issue.code().equals(code))
                 .map(Issue::finding)
                 .toList();
     }
 
     /** The copy does not answer, so watch cannot tell whether its problems are gone. It keeps the earlier findings. */
-    public List<Issue> silent(String why, List<Issue> before, long now) {
-        return keeping(List.of(unreachable(where, why)), Set.of(), before, now);
+    public List<Issue> evaluateUnreachable(String reason, List<Issue> previous, long nowMillis) {
+        return mergeWithPrevious(List.of(unreachable(where, reason)), Set.of(), previous, nowMillis);
     }
 
     /**
@@ -130,63 +134,75 @@ public final class CopyRules {
      *
      * @param others the state of the members that answer; null if none does
      */
-    List<Issue> incomplete(List<MemberView> members, @Nullable CopyState others, List<Issue> before, long now) {
-        List<Finding> found = new ArrayList<>(others == null ? List.of() : found(others, before));
+    List<Issue> evaluateIncomplete(
+            List<MemberView> members, @Nullable CopyState others, List<Issue> previous, long nowMillis) {
+        List<Finding> findings = new ArrayList<>(others == null ? List.of() : findProblems(others, previous));
         for (MemberView member : members) {
-            String who = member.member() == null ? where : "member " + member.member() + " of " + where;
+            String subject = member.member() == null ? where : "member " + member.member() + " of " + where;
             switch (member.status()) {
-                case MemberView.SILENT -> found.add(unreachable(who, member.url() + ": " + member.silence()));
-                case MemberView.MISSING -> found.add(misplaced(who + " is missing"));
-                case MemberView.TWICE -> found.add(misplaced(who + " is there twice, once at " + member.url()));
+                case MemberView.UNREACHABLE ->
+                    findings.add(unreachable(subject, member.url() + ": " + member.silence()));
+                case MemberView.MISSING -> findings.add(membershipFinding(subject + " is missing"));
+                case MemberView.DUPLICATE ->
+                    findings.add(membershipFinding(subject + " is there twice, once at " + member.url()));
                 case MemberView.FOREIGN ->
-                    found.add(misplaced("the sync at " + member.url() + " does not fit the members of " + where));
+                    findings.add(
+                            membershipFinding("the sync at " + member.url() + " does not fit the members of " + where));
                 default -> {}
             }
         }
-        return keeping(found, others == null ? Set.of() : Set.of(UNREACHABLE, INCOMPLETE), before, now);
+        return mergeWithPrevious(
+                findings, others == null ? Set.of() : Set.of(UNREACHABLE, INCOMPLETE), previous, nowMillis);
     }
 
-    private Finding unreachable(String who, String why) {
+    private Finding unreachable(String subject, String reason) {
         return finding(
                 UNREACHABLE,
                 Severity.ERROR,
-                who + " does not answer at " + why,
+                subject + " does not answer at " + reason,
                 "If the copy has stopped, the target gets no new writes.",
                 "Read the copy's log, and start it again. It continues where it was.");
     }
 
-    private Finding misplaced(String seen) {
+    private Finding membershipFinding(String description) {
         return finding(
                 INCOMPLETE,
                 Severity.ERROR,
-                seen,
+                description,
                 "Some slots may get no new writes at the target, and a cut-over needs every member.",
                 "Run each member once, all with the same number of members. Give watch the address of each under one name.");
     }
 
     /** Keeps each earlier finding, unless this check has found it again or has a current answer for its code. */
-    private List<Issue> keeping(List<Finding> fresh, Set<String> known, List<Issue> before, long now) {
-        List<Finding> found = new ArrayList<>(fresh);
-        Set<String> replaced = new HashSet<>(known);
+    private List<Issue> mergeWithPrevious(
+            List<Finding> fresh, Set<String> recheckedCodes, List<Issue> previous, long nowMillis) {
+        List<Finding> findings = new ArrayList<>(fresh);
+        Set<String> replaced = new HashSet<>(recheckedCodes);
         fresh.forEach(finding -> replaced.add(finding.code()));
-        before.stream().filter(issue -> !replaced.contains(issue.code())).forEach(issue -> found.add(issue.finding()));
-        return lasting(found, before, now);
+        previous.stream()
+                .filter(issue -> !replaced.contains(issue.code()))
+                .forEach(issue -> findings.add(issue.finding()));
+        return debounce(findings, previous, nowMillis);
     }
 
-    private List<Issue> lasting(List<Finding> found, List<Issue> before, long now) {
-        firstSeen.keySet().retainAll(found.stream().map(Finding::code).toList());
-        firstSeen.replaceAll((code, first) -> Math.min(first, now)); // the clock may have been set back
-        found.removeIf(finding -> now - firstSeen.computeIfAbsent(finding.code(), first -> now) < PATIENCE
-                && before.stream().noneMatch(issue -> issue.code().equals(finding.code())));
-        return Issue.following(before, found, now);
+    private List<Issue> debounce(List<Finding> findings, List<Issue> previous, long nowMillis) {
+        firstSeenMillisByCode
+                .keySet()
+                .retainAll(findings.stream().map(Finding::code).toList());
+        firstSeenMillisByCode.replaceAll(
+                (code, first) -> Math.min(first, nowMillis)); // the clock may have been set back
+        findings.removeIf(finding ->
+                nowMillis - firstSeenMillisByCode.computeIfAbsent(finding.code(), first -> nowMillis) < DEBOUNCE_MILLIS
+                        && previous.stream().noneMatch(issue -> issue.code().equals(finding.code())));
+        return Issue.fromFindings(previous, findings, nowMillis);
     }
 
-    private Finding finding(String code, Severity severity, String seen, String matters, String cure) {
-        return new Finding(code, severity, where, null, null, seen, matters, cure);
+    private Finding finding(String code, Severity severity, String description, String impact, String fix) {
+        return new Finding(code, severity, where, null, null, description, impact, fix);
     }
 
     /** Whether a comparison ended with an error. Its counts then say nothing about the keys. */
-    public static boolean failed(CopyState.Comparison comparison) {
+    public static boolean checkFailedComparison(CopyState.Comparison comparison) {
         return comparison.verdict().equals("failed");
     }
 }

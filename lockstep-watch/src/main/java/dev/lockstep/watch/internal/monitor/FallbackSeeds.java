@@ -23,16 +23,16 @@ final class FallbackSeeds {
     private static final long TIMEOUT_SECONDS = 5;
 
     /**
-     * What outlasts a restart.
+     * The persisted state.
      *
-     * @param origin the addresses and the primary name of the URI. With others, the name may stand for another deployment
-     * @param runIds of the cluster nodes, by their addresses
+     * @param origin the URI's addresses and master name. If they change, it may be another deployment, and the state is discarded
+     * @param runIds the run IDs of the cluster nodes, by address
      */
     record Saved(String origin, List<String> sentinels, Map<String, String> runIds) {
         static final Saved EMPTY = new Saved("", List.of(), Map.of());
 
         Saved {
-            Json.required(origin);
+            Json.requireFields(origin);
             sentinels = List.copyOf(sentinels);
             runIds = Map.copyOf(runIds);
             // A file with a malformed address is refused as damaged.
@@ -44,22 +44,23 @@ final class FallbackSeeds {
     private final TopologyWatcher watcher;
     private final String origin;
     private volatile Saved saved;
-    private long triedAt;
+    private long lastAttemptMillis;
 
-    FallbackSeeds(TopologyWatcher watcher, Saved stored, long now) {
+    FallbackSeeds(TopologyWatcher watcher, Saved stored, long nowMillis) {
         Deployment deployment = watcher.deployment();
         this.watcher = watcher;
         this.origin = deployment.seeds() + Objects.requireNonNullElse(deployment.primaryName(), "");
         this.saved = stored.origin.equals(origin) ? stored : Saved.EMPTY;
-        this.triedAt = now;
+        this.lastAttemptMillis = nowMillis;
     }
 
-    /** @param reached whether any sentinel or data node answers */
-    void update(Topology topology, boolean reached, long now) {
+    /** @param anyReachable whether any sentinel or data node answers */
+    void update(Topology topology, boolean anyReachable, long nowMillis) {
+        // A version above 0 means that a primary has been found.
         if (topology.version() > 0) {
             remember(topology);
-        } else if (!reached && Math.abs(now - triedAt) >= RETRY_MILLIS) {
-            triedAt = now;
+        } else if (!anyReachable && Math.abs(nowMillis - lastAttemptMillis) >= RETRY_MILLIS) {
+            lastAttemptMillis = nowMillis;
             saved.sentinels.forEach(address -> watcher.bootstrapFrom(NodeAddress.parse(address)));
             saved.runIds.forEach((address, runId) -> bootstrapIfSameProcess(NodeAddress.parse(address), runId));
         }

@@ -5,8 +5,8 @@ import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
 import dev.lockstep.topology.internal.FolderLock;
 import dev.lockstep.watch.internal.history.History;
+import dev.lockstep.watch.internal.io.AtomicJsonFile;
 import dev.lockstep.watch.internal.io.Json;
-import dev.lockstep.watch.internal.io.WholeFile;
 import dev.lockstep.watch.internal.model.Issue;
 import dev.lockstep.watch.internal.model.Verdict;
 import java.io.IOException;
@@ -22,21 +22,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
 
-/** The folder with one file for each deployment and copy. A file is replaced whole, so a crash leaves the one before. */
+/**
+ * Persists the monitoring history in a folder, with one JSON file per monitored name. Files are replaced atomically, so a crash leaves the
+ * previous version.
+ */
 public final class HistoryStore implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(HistoryStore.class);
-    private static final int FORMAT = 1;
-    private static final int READABLE_LETTERS = 40;
+    private static final int FORMAT_VERSION = 1;
+    private static final int MAX_FILE_PREFIX_LENGTH = 40;
 
     /**
-     * The content of a file. It has the findings, so that a restart calls no alarm a second time.
+     * The content of a file. It includes the active findings, so that a restart does not repeat their alarms.
      *
-     * @param present what is wrong now
-     * @param setUp what is wrong with how a deployment is set up
-     * @param own what only watch finds, since it takes time to see
-     * @param accepted the identities of those findings that raise no alarm
-     * @param replicas of a primary without sentinels
+     * @param present the doctor's findings about the current state
+     * @param setUp the doctor's findings about the configuration
+     * @param own the findings that need observation over time, such as lag
+     * @param accepted the identities of the findings that the user has silenced
+     * @param replicas the known replicas of a standalone primary
      */
     public record Stored(
             int format,
@@ -45,13 +48,13 @@ public final class HistoryStore implements AutoCloseable {
             List<Issue> setUp,
             List<Issue> own,
             List<List<String>> accepted,
-            List<ReplicaRules.Known> replicas,
+            List<ReplicaRules.KnownReplica> replicas,
             FallbackSeeds.Saved seeds) {
 
         public static final Stored EMPTY = of(History.Saved.EMPTY, List.of(), List.of());
 
         public Stored {
-            Json.required(history);
+            Json.requireFields(history);
             present = List.copyOf(present);
             setUp = List.copyOf(setUp);
             // Older releases wrote none of these.
@@ -63,11 +66,18 @@ public final class HistoryStore implements AutoCloseable {
 
         public static Stored of(History.Saved history, List<Issue> present, List<Issue> setUp) {
             return new Stored(
-                    FORMAT, history, present, setUp, List.of(), List.of(), List.of(), FallbackSeeds.Saved.EMPTY);
+                    FORMAT_VERSION,
+                    history,
+                    present,
+                    setUp,
+                    List.of(),
+                    List.of(),
+                    List.of(),
+                    FallbackSeeds.Saved.EMPTY);
         }
 
-        Stored with(List<Issue> found, List<ReplicaRules.Known> known) {
-            return new Stored(format, history, present, setUp, found, accepted, known, seeds);
+        Stored with(List<Issue> ownIssues, List<ReplicaRules.KnownReplica> known) {
+            return new Stored(format, history, present, setUp, ownIssues, accepted, known, seeds);
         }
 
         Stored with(FallbackSeeds.Saved known) {
@@ -82,8 +92,8 @@ public final class HistoryStore implements AutoCloseable {
         }
 
         /** The findings that the receivers of alarms know of. */
-        public List<Issue> alarmed() {
-            return Issue.together(present, setUp, own).stream()
+        public List<Issue> alarmedIssues() {
+            return Issue.union(present, setUp, own).stream()
                     .filter(issue -> !accepted.contains(issue.identity()))
                     .toList();
         }
@@ -100,29 +110,30 @@ public final class HistoryStore implements AutoCloseable {
         this.folder = folder;
         try {
             Path file = Files.createDirectories(folder).toRealPath().resolve("lock");
-            lock = FolderLock.take(file, pid -> new IOException("another watch uses it"));
+            lock = FolderLock.acquire(file, pid -> new IOException("another watch uses it"));
         } catch (IOException e) {
-            String why = e.getClass() == IOException.class ? e.getMessage() : e.toString();
+            String reason = e.getClass() == IOException.class ? e.getMessage() : e.toString();
             throw new UncheckedIOException(
-                    "Cannot keep the history in " + folder + " (" + why + "). Name another folder with --history", e);
+                    "Cannot keep the history in " + folder + " (" + reason + "). Name another folder with --history",
+                    e);
         }
     }
 
     /** A name may hold any character, and two names may differ only in case, so the file's name also has a hash. */
     private Path file(String name) {
         String readable = name.replaceAll("[^A-Za-z0-9]+", "-");
-        return folder.resolve(readable.substring(0, Math.min(readable.length(), READABLE_LETTERS)) + "-"
+        return folder.resolve(readable.substring(0, Math.min(readable.length(), MAX_FILE_PREFIX_LENGTH)) + "-"
                 + UUID.nameUUIDFromBytes(name.getBytes(UTF_8)).toString().substring(0, 8) + ".json");
     }
 
-    /** What was saved under the name. A damaged file is set aside, since a monitor that does not start helps nobody. */
+    /** Loads what was saved under the name. A damaged file is renamed and treated as empty, so that monitoring still starts. */
     public Stored load(String name) {
         Path file = file(name);
         try {
             Stored stored = parse(Files.readAllBytes(file));
             if (stored == null) {
-                Path aside = Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
-                LOG.warn("The history of {} is damaged, and begins anew. The file is now {}", name, aside);
+                Path damagedFile = Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
+                LOG.warn("The history of {} is damaged, and begins anew. The file is now {}", name, damagedFile);
                 return Stored.EMPTY;
             }
             return stored;
@@ -138,8 +149,9 @@ public final class HistoryStore implements AutoCloseable {
     private static @Nullable Stored parse(byte[] bytes) throws IOException {
         try {
             Header header = Json.MAPPER.readValue(bytes, Header.class);
-            if (header != null && header.format > FORMAT) {
-                throw new IOException("it has format " + header.format + " of a newer release, expected " + FORMAT);
+            if (header != null && header.format > FORMAT_VERSION) {
+                throw new IOException(
+                        "it has format " + header.format + " of a newer release, expected " + FORMAT_VERSION);
             }
             return Json.MAPPER.readValue(bytes, Stored.class);
         } catch (JacksonException damaged) {
@@ -150,7 +162,7 @@ public final class HistoryStore implements AutoCloseable {
     /** Logs a failure once: a full disk must not stop the page or the alarms. */
     synchronized void save(String name, Stored stored) {
         try {
-            WholeFile.replace(file(name), stored);
+            AtomicJsonFile.replace(file(name), stored);
             failing = false;
         } catch (IOException e) {
             if (!failing) {

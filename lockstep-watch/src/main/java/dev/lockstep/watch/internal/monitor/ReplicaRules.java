@@ -21,59 +21,62 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** What only time shows about replicas: one that lags, and one that has left a primary which nobody else remembers. */
+/**
+ * Finds the replica problems that need observation over time: replication lag, and a replica that has disappeared from a standalone
+ * primary, where no sentinel or cluster remembers it.
+ */
 public final class ReplicaRules {
 
     public static final String LAGGING = "replica-lagging";
     static final String DOWN = "replica-down";
-    static final Duration MISSED_FOR = Duration.ofDays(1);
+    static final Duration MISSING_RETENTION = Duration.ofDays(1);
 
     /** An address may turn out to be another name of a server that is known already. */
-    private static final long SETTLES_MILLIS = 2_000;
+    private static final long MIN_MEMBERSHIP_MILLIS = 2_000;
 
     /** A replica needs so long to find its primary again. */
-    private static final long RECONNECTS_MILLIS = 3_000;
+    private static final long RECONNECT_GRACE_MILLIS = 3_000;
 
-    /** When a replica was a member first and last. */
-    record Known(String address, long from, long until) {
+    /** When a replica was first and last seen, in epoch milliseconds. Stored as JSON. */
+    record KnownReplica(String address, long from, long until) {
 
-        Known {
-            Json.required(address);
+        KnownReplica {
+            Json.requireFields(address);
         }
 
-        /** Whether it was a member long enough to be missed. */
-        boolean settled() {
-            return until - from >= SETTLES_MILLIS;
+        /** Whether it was a member long enough to be reported when it disappears. */
+        boolean wasEstablished() {
+            return until - from >= MIN_MEMBERSHIP_MILLIS;
         }
     }
 
-    private final long mostLag;
-    private final Map<String, Known> known = new LinkedHashMap<>();
+    private final long maxLagMillis;
+    private final Map<String, KnownReplica> knownReplicas = new LinkedHashMap<>();
     private final Map<String, Finding> lagging = new LinkedHashMap<>();
-    private List<Finding> gone;
-    private long primaryAwayAt;
+    private List<Finding> missingFindings;
+    private long primaryUnavailableAtMillis;
 
-    ReplicaRules(Duration mostLag, List<Known> stored, List<Issue> before) {
-        this.mostLag = mostLag.toMillis();
-        stored.forEach(replica -> known.put(replica.address, replica));
+    ReplicaRules(Duration maxLag, List<KnownReplica> stored, List<Issue> before) {
+        this.maxLagMillis = maxLag.toMillis();
+        stored.forEach(replica -> knownReplicas.put(replica.address, replica));
         before.stream()
                 .filter(issue -> issue.code().equals(LAGGING))
                 .forEach(issue -> lagging.put(issue.where(), issue.finding()));
-        gone = before.stream()
+        missingFindings = before.stream()
                 .filter(issue -> issue.code().equals(DOWN))
                 .map(Issue::finding)
                 .toList();
     }
 
     /**
-     * Takes a replica's lag. The finding ends only when the replica is known to be near again, and not when its lag is unknown.
+     * Updates a replica's lag finding. It ends only when the lag is known to be small again, not when it is unknown.
      *
-     * @param atMost an upper bound of its lag; null if none is known
+     * @param upperBoundMillis an upper bound of its lag; null if none is known
      */
-    void lag(String shard, NodeState replica, @Nullable Long atMost) {
-        Long lag = replica.lagMillis();
+    void updateLag(String shard, NodeState replica, @Nullable Long upperBoundMillis) {
+        Long lagMillis = replica.lagMillis();
         String address = replica.address();
-        if (lag != null && lag >= mostLag) {
+        if (lagMillis != null && lagMillis >= maxLagMillis) {
             lagging.put(
                     address,
                     new Finding(
@@ -86,68 +89,70 @@ public final class ReplicaRules {
                                     Locale.ROOT,
                                     "replica %s is %,d s behind its primary, and lacks %,d bytes",
                                     address,
-                                    lag / 1_000,
+                                    lagMillis / 1_000,
                                     replica.lagBytes()),
                             "It serves old data. If it takes over now, the writes of that time are lost",
                             "Check the network between the two, and the load of the replica. If the lag is normal there, raise --replica-lag"));
         } else if (replica.state().equals(NodeState.PRIMARY)
-                || (atMost != null && atMost <= Math.max(mostLag / 2, 1_500))) {
+                || (upperBoundMillis != null && upperBoundMillis <= Math.max(maxLagMillis / 2, 1_500))) {
             lagging.remove(address);
         }
     }
 
     /** Ends the findings about lag of servers that are members no more. */
-    void keep(Set<String> members) {
-        lagging.keySet().removeIf(address -> !members.contains(address) && !known.containsKey(address));
+    void retainMembers(Set<String> members) {
+        lagging.keySet().removeIf(address -> !members.contains(address) && !knownReplicas.containsKey(address));
     }
 
     /**
-     * Takes the members of a shard without sentinels or a cluster, while its primary answers. A replica that has left is missed until it
-     * is back, until a new one has come, or for a day.
+     * Updates the members of a standalone shard whose primary is reachable. A replica that has left is reported until it is back, until a
+     * new one has joined, or for a day.
      *
      * @param isAlias whether an address is only another name of a member
      */
-    void members(Shard shard, Predicate<String> isAlias, long now) {
+    void updateMembers(Shard shard, Predicate<String> isAlias, long nowMillis) {
         Set<String> members =
                 shard.nodes().map(node -> node.address().toString()).collect(Collectors.toSet());
-        known.values()
-                .removeIf(replica -> now - replica.until > MISSED_FOR.toMillis()
+        knownReplicas
+                .values()
+                .removeIf(replica -> nowMillis - replica.until > MISSING_RETENTION.toMillis()
                         || replica.address.equals(Objects.requireNonNull(shard.primary())
                                 .address()
                                 .toString())
                         || (!members.contains(replica.address)
-                                && (!replica.settled() || isAlias.test(replica.address))));
+                                && (!replica.wasEstablished() || isAlias.test(replica.address))));
         for (Node replica : shard.replicas()) {
             String address = replica.address().toString();
-            Known before = known.get(address);
+            KnownReplica before = knownReplicas.get(address);
             if (before != null) {
-                known.put(address, new Known(address, before.from, now));
+                knownReplicas.put(address, new KnownReplica(address, before.from, nowMillis));
             } else if (shard.hasInStep(replica)) {
-                Set<String> present = shard.replicas().stream()
+                Set<String> inSync = shard.replicas().stream()
                         .filter(shard::hasInStep)
                         .map(node -> node.address().toString())
                         .collect(Collectors.toSet());
-                known.keySet().stream()
-                        .filter(other -> !present.contains(other))
+                knownReplicas.keySet().stream()
+                        .filter(other -> !inSync.contains(other))
                         .findFirst()
-                        .ifPresent(known::remove);
-                known.put(address, new Known(address, now, now));
+                        .ifPresent(knownReplicas::remove);
+                knownReplicas.put(address, new KnownReplica(address, nowMillis, nowMillis));
             }
         }
-        gone = known.values().stream()
+        missingFindings = knownReplicas.values().stream()
                 .filter(replica -> !members.contains(replica.address))
-                .filter(replica -> Math.abs(now - primaryAwayAt) >= RECONNECTS_MILLIS
-                        || gone.stream().anyMatch(finding -> finding.where().equals(replica.address)))
-                .map(replica -> gone(shard, replica))
+                .filter(replica -> Math.abs(nowMillis - primaryUnavailableAtMillis) >= RECONNECT_GRACE_MILLIS
+                        || missingFindings.stream()
+                                .anyMatch(finding -> finding.where().equals(replica.address)))
+                .map(replica -> missingFinding(shard, replica))
                 .toList();
     }
 
     /** Notes that the primary is away or loads its data, and so lists no replica. */
-    void awaitPrimary(long now) {
-        primaryAwayAt = now;
+    void onPrimaryUnavailable(long nowMillis) {
+        primaryUnavailableAtMillis = nowMillis;
     }
 
-    private static Finding gone(Shard shard, Known replica) {
+    private static Finding missingFinding(Shard shard, KnownReplica replica) {
         return new Finding(
                 DOWN,
                 Severity.WARN,
@@ -161,16 +166,17 @@ public final class ReplicaRules {
                         + RedisCli.quoted(DOWN + " at " + replica.address));
     }
 
-    /** Behind one address a failover makes a primary of a hidden replica, and nobody says of which. */
+    /** Called after a failover behind a managed endpoint: one of the replicas is the primary now, but it is unknown which. */
     void forgetAll() {
-        known.clear();
+        knownReplicas.clear();
     }
 
     List<Finding> findings() {
-        return Stream.concat(gone.stream(), lagging.values().stream()).toList();
+        return Stream.concat(missingFindings.stream(), lagging.values().stream())
+                .toList();
     }
 
-    List<Known> known() {
-        return List.copyOf(known.values());
+    List<KnownReplica> knownReplicas() {
+        return List.copyOf(knownReplicas.values());
     }
 }

@@ -21,18 +21,18 @@ public final class AccessPolicy {
 
     private static final Logger LOG = LoggerFactory.getLogger(AccessPolicy.class);
     private static final Pattern ADDRESS = Pattern.compile("(?:(\\[[^\\]]+]|[^:/\\s]*):)?(\\d{1,5})");
-    private static final Pattern THIS_MACHINE = Pattern.compile("(localhost|127(\\.\\d{1,3}){3}|\\[::1])(:\\d+)?");
+    private static final Pattern LOOPBACK_HOST = Pattern.compile("(localhost|127(\\.\\d{1,3}){3}|\\[::1])(:\\d+)?");
     private static final Pattern TOKEN = Pattern.compile("[!-~]{16,512}");
 
     private final InetSocketAddress address;
-    private final @Nullable Supplier<String> source;
+    private final @Nullable Supplier<String> tokenSource;
     private volatile @Nullable String token;
-    private volatile @Nullable String warned;
+    private volatile @Nullable String lastWarning;
 
-    private AccessPolicy(InetSocketAddress address, @Nullable String token, @Nullable Supplier<String> source) {
+    private AccessPolicy(InetSocketAddress address, @Nullable String token, @Nullable Supplier<String> tokenSource) {
         this.address = address;
         this.token = token;
-        this.source = source;
+        this.tokenSource = tokenSource;
     }
 
     /** Validates the arguments of {@code Access.of}. */
@@ -49,18 +49,18 @@ public final class AccessPolicy {
         }
         return new AccessPolicy(
                 new InetSocketAddress(host, Integer.parseInt(parts.group(2))),
-                token == null ? null : checked(token),
+                token == null ? null : validateToken(token),
                 null);
     }
 
     /** As {@link #of}, but reloads the token for each request. */
-    public static AccessPolicy withChangingToken(String listen, Supplier<String> source) {
-        AccessPolicy first = of(listen, source.get());
-        return new AccessPolicy(first.address, first.token, source);
+    public static AccessPolicy withChangingToken(String listen, Supplier<String> tokenSource) {
+        AccessPolicy first = of(listen, tokenSource.get());
+        return new AccessPolicy(first.address, first.token, tokenSource);
     }
 
     /** Returns the token if a header can carry it, and it is too long to be guessed. */
-    private static String checked(String token) {
+    private static String validateToken(String token) {
         if (!TOKEN.matcher(token).matches()) {
             throw new IllegalArgumentException("The token has " + token.length()
                     + " characters. Expected 16 to 512 of ASCII, without spaces. Make one with: openssl rand -hex 16");
@@ -78,15 +78,15 @@ public final class AccessPolicy {
     }
 
     public @Nullable String token() {
-        if (source != null) {
+        if (tokenSource != null) {
             try {
-                token = checked(source.get());
-                warned = null;
+                token = validateToken(tokenSource.get());
+                lastWarning = null;
             } catch (IllegalArgumentException e) {
-                String why = String.valueOf(e.getMessage());
-                if (!why.equals(warned)) {
-                    warned = why;
-                    LOG.warn("{}. Lockstep keeps the previous token", why);
+                String message = String.valueOf(e.getMessage());
+                if (!message.equals(lastWarning)) {
+                    lastWarning = message;
+                    LOG.warn("{}. Lockstep keeps the previous token", message);
                 }
             }
         }
@@ -97,28 +97,25 @@ public final class AccessPolicy {
         return address;
     }
 
-    /**
-     * Whether a request may name this host. Without a token it must be this machine, because any web site can let its own name resolve
-     * to 127.0.0.1 and read the answers.
-     */
-    boolean admitsHost(@Nullable String host) {
+    /** Checks the Host header. Without a token it must name this machine, to prevent DNS rebinding. */
+    boolean isHostAllowed(@Nullable String host) {
         return token != null
                 || host == null
-                || THIS_MACHINE.matcher(host.toLowerCase(Locale.ROOT)).matches()
+                || LOOPBACK_HOST.matcher(host.toLowerCase(Locale.ROOT)).matches()
                 || host.replaceFirst(":\\d+$", "").equalsIgnoreCase(address.getHostString());
     }
 
     /** Whether the header has the token: as a bearer token, or as the password that a browser asks for. */
-    boolean admits(@Nullable String authorization) {
+    boolean isAuthorized(@Nullable String authorization) {
         String expected = token();
         return expected == null
                 || (authorization != null
                         && MessageDigest.isEqual(
                                 expected.getBytes(UTF_8),
-                                secretIn(authorization).getBytes(UTF_8)));
+                                extractToken(authorization).getBytes(UTF_8)));
     }
 
-    private static String secretIn(String authorization) {
+    private static String extractToken(String authorization) {
         String[] words = authorization.strip().split("\\s+", 2);
         if (words.length == 2 && words[0].equalsIgnoreCase("Basic")) {
             try {

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 
-/** The files of the page. They are the same for every user, and get all names as JSON. */
+/** Serves the static files of the monitoring web page. Nothing is templated: the page fetches all data as JSON. */
 final class Page {
 
     static final List<String> FILES = List.of(
@@ -43,11 +43,11 @@ final class Page {
             "zh-sources.js",
             "zh-watch.js");
 
-    private static final Map<String, String> TYPES =
+    private static final Map<String, String> CONTENT_TYPES =
             Map.of("html", "text/html", "css", "text/css", "js", "text/javascript", "svg", "image/svg+xml");
 
     /** What a browser may load and run: these files, and the script in index.html that names them. */
-    static final String POLICY =
+    static final String CONTENT_SECURITY_POLICY =
             "default-src 'self'; script-src 'self' '" + hashOfScript() + "'; base-uri 'none'; form-action 'none'";
 
     private Page() {}
@@ -75,7 +75,7 @@ final class Page {
     private static HttpReply read(String file) {
         try (InputStream in =
                 Objects.requireNonNull(Page.class.getResourceAsStream("/dev/lockstep/watch/page/" + file), file)) {
-            String type = TYPES.get(file.substring(file.lastIndexOf('.') + 1));
+            String type = CONTENT_TYPES.get(file.substring(file.lastIndexOf('.') + 1));
             return new HttpReply(200, type + "; charset=utf-8", in.readAllBytes());
         } catch (IOException e) {
             throw new UncheckedIOException(e);

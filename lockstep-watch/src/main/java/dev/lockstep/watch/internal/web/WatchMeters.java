@@ -26,7 +26,10 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** One state as meters. What the client or {@code sync} measures too has their name here. docs/watch.md lists them. */
+/**
+ * Exports a {@link WatchState} as Micrometer meters. Metrics that the client or {@code sync} also export have the same names. docs/watch.md
+ * lists them.
+ */
 public final class WatchMeters {
 
     private static final Map<String, String> HELP = Map.ofEntries(
@@ -84,20 +87,20 @@ public final class WatchMeters {
         counter("full.copies", tags, deployment.totals().fullCopies());
         seconds("last.outage.seconds", tags, deployment.totals().lastOutageMillis());
         for (ShardState shard : deployment.shards()) {
-            Tags ofShard = tags.and("shard", shard.name());
+            Tags shardTags = tags.and("shard", shard.name());
             flag(
                     "primary.up",
-                    ofShard,
+                    shardTags,
                     shard.nodes().stream().anyMatch(node -> node.state().equals(NodeState.PRIMARY)));
-            add(ofShard.and("label", shard.label()), shard.data());
+            add(shardTags.and("label", shard.label()), shard.data());
             for (NodeState node : shard.nodes()) {
-                Tags ofNode = ofShard.and("server", node.address());
+                Tags nodeTags = shardTags.and("server", node.address());
                 if (!node.state().equals(NodeState.HIDDEN)) {
-                    flag("server.up", ofNode, !node.state().equals(NodeState.NO_ANSWER));
+                    flag("server.up", nodeTags, !node.state().equals(NodeState.NO_ANSWER));
                 }
-                flag("server.primary", ofNode, node.state().equals(NodeState.PRIMARY));
-                gauge("replica.lag.bytes", ofNode, node.lagBytes());
-                seconds("replica.lag.seconds", ofNode, node.lagMillis());
+                flag("server.primary", nodeTags, node.state().equals(NodeState.PRIMARY));
+                gauge("replica.lag.bytes", nodeTags, node.lagBytes());
+                seconds("replica.lag.seconds", nodeTags, node.lagMillis());
             }
         }
         deployment
@@ -116,7 +119,7 @@ public final class WatchMeters {
                 flag(
                         "sync.member.up",
                         tags.and("member", member.substring(0, member.indexOf('/'))),
-                        each.status().equals(MemberView.ANSWERS));
+                        each.status().equals(MemberView.REACHABLE));
             }
         }
         CopyState state = copy.state();
@@ -124,7 +127,7 @@ public final class WatchMeters {
             gauge("sync.lag.bytes", tags, state.lagBytes());
             seconds("sync.lag.seconds", tags, state.lagMillis());
             CopyState.Comparison last = state.comparison();
-            if (last != null && !CopyRules.failed(last)) {
+            if (last != null && !CopyRules.checkFailedComparison(last)) {
                 gauge("verify.different", tags, last.different());
             }
         }
@@ -136,11 +139,11 @@ public final class WatchMeters {
         gauge("backup.size.bytes", tags, backup.bytes());
         BackupReport.Upload upload = backup.upload();
         if (upload != null) {
-            Instant reaches = Objects.requireNonNullElse(upload.reaches(), upload.since());
+            Instant restorableUntil = Objects.requireNonNullElse(upload.reaches(), upload.since());
             seconds(
                     "backup.upload.age.seconds",
                     tags,
-                    Math.max(0, Duration.between(reaches, now).toMillis()));
+                    Math.max(0, Duration.between(restorableUntil, now).toMillis()));
         }
         if (backup.latest() != null) {
             seconds(
@@ -160,13 +163,13 @@ public final class WatchMeters {
     }
 
     private void add(Tags tags, List<Issue> issues, List<WatchState.Accepted> accepted, boolean examined) {
-        int worst = Issue.worst(issues);
+        int worst = Issue.worstRank(issues);
         gauge("health", tags, examined || worst > 0 ? (Integer) worst : null);
-        issues.forEach(issue -> flag("finding", of(tags, issue), true));
-        accepted.forEach(each -> flag("finding.accepted", of(tags, each.finding()), true));
+        issues.forEach(issue -> flag("finding", issueTags(tags, issue), true));
+        accepted.forEach(each -> flag("finding.accepted", issueTags(tags, each.finding()), true));
     }
 
-    private static Tags of(Tags tags, Issue issue) {
+    private static Tags issueTags(Tags tags, Issue issue) {
         return tags.and("code", issue.code(), "severity", issue.severity(), "where", issue.where());
     }
 

@@ -24,21 +24,21 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** An HTTP server that only answers questions. It is the JDK's own, since a handful of paths need no framework. */
+/** A read-only HTTP server. It uses the JDK's built-in server, since a handful of paths need no framework. */
 public final class WebServer implements AutoCloseable {
 
     /** Answers the requests for one path. */
     @FunctionalInterface
     public interface Route {
-        HttpReply answer(Map<String, String> query);
+        HttpReply respond(Map<String, String> query);
     }
 
     private static final Logger LOG = LoggerFactory.getLogger(WebServer.class);
 
     /** A probe of Kubernetes or of a load balancer has no token, so the answers to these paths must tell nothing else. */
-    private static final Set<String> PROBES = Set.of("/healthz", "/readyz");
+    private static final Set<String> PROBE_PATHS = Set.of("/healthz", "/readyz");
 
-    private static final int MOST_REQUESTS = 100;
+    private static final int MAX_CONCURRENT_REQUESTS = 100;
 
     static {
         // The JDK's server has no other way to set these. Without them, a client that stalls would keep its thread for
@@ -67,7 +67,12 @@ public final class WebServer implements AutoCloseable {
                     e);
         }
         threads = new ThreadPoolExecutor(
-                0, MOST_REQUESTS, 1, TimeUnit.MINUTES, new SynchronousQueue<>(), Threads.named("lockstep-http"));
+                0,
+                MAX_CONCURRENT_REQUESTS,
+                1,
+                TimeUnit.MINUTES,
+                new SynchronousQueue<>(),
+                Threads.daemonFactory("lockstep-http"));
         server.setExecutor(threads);
         server.createContext("/", this::handle);
         server.start();
@@ -75,20 +80,20 @@ public final class WebServer implements AutoCloseable {
 
     /** The address at which this machine reaches the server. */
     public URI uri() {
-        InetSocketAddress asked = access.address();
-        String host = asked.getAddress().isAnyLocalAddress() ? "127.0.0.1" : asked.getHostString();
+        InetSocketAddress configured = access.address();
+        String host = configured.getAddress().isAnyLocalAddress() ? "127.0.0.1" : configured.getHostString();
         return URI.create("http://" + (host.contains(":") ? "[" + host + "]" : host) + ":"
                 + server.getAddress().getPort() + "/");
     }
 
     private void handle(HttpExchange exchange) throws IOException {
         try (exchange) {
-            HttpReply reply = answer(exchange);
+            HttpReply reply = respond(exchange);
             Headers headers = exchange.getResponseHeaders();
-            headers.set("Content-Type", reply.type());
+            headers.set("Content-Type", reply.contentType());
             headers.set("Cache-Control", "no-store");
             headers.set("X-Content-Type-Options", "nosniff");
-            headers.set("Content-Security-Policy", Page.POLICY);
+            headers.set("Content-Security-Policy", Page.CONTENT_SECURITY_POLICY);
             if (exchange.getRequestMethod().equals("HEAD")) {
                 exchange.sendResponseHeaders(reply.status(), -1);
             } else {
@@ -98,19 +103,19 @@ public final class WebServer implements AutoCloseable {
         }
     }
 
-    private HttpReply answer(HttpExchange exchange) {
+    private HttpReply respond(HttpExchange exchange) {
         String path = exchange.getRequestURI().getPath();
         Headers request = exchange.getRequestHeaders();
         if (!Set.of("GET", "HEAD").contains(exchange.getRequestMethod())) {
             exchange.getResponseHeaders().set("Allow", "GET, HEAD");
             return HttpReply.text(405, "This server changes nothing. Use GET.");
         }
-        if (!PROBES.contains(path) && !access.admitsHost(request.getFirst("Host"))) {
+        if (!PROBE_PATHS.contains(path) && !access.isHostAllowed(request.getFirst("Host"))) {
             return HttpReply.text(403, "Ask for localhost or 127.0.0.1. To use another name, start with --token-file.");
         }
-        if (!PROBES.contains(path) && !access.admits(request.getFirst("Authorization"))) {
-            // An open page whose token has changed says so itself. The browser's dialog would come and go with each
-            // request.
+        if (!PROBE_PATHS.contains(path) && !access.isAuthorized(request.getFirst("Authorization"))) {
+            // No challenge for an open page whose token has changed: it shows its own message, and the browser's login
+            // dialog would reappear with each request.
             if (!request.containsKey("X-Requested-With") || !request.containsKey("Authorization")) {
                 exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"Lockstep\"");
             }
@@ -122,7 +127,7 @@ public final class WebServer implements AutoCloseable {
             return HttpReply.text(404, "No such path. There are: " + String.join(" ", new TreeSet<>(routes.keySet())));
         }
         try {
-            return route.answer(parameters(exchange.getRequestURI().getRawQuery()));
+            return route.respond(parameters(exchange.getRequestURI().getRawQuery()));
         } catch (RuntimeException e) {
             LOG.warn("The answer to {} failed", path, e);
             return HttpReply.text(500, "The answer failed. The log of this server says why.");

@@ -92,29 +92,29 @@ class AlertmanagerIT {
             host = "127.0.0.1:" + free.getLocalPort();
         }
         String name = "\"店\" <b>";
-        List<AlarmReceiver> receivers = List.of(AlarmAddress.parse("alertmanager=http://" + host, Map.of()));
+        List<AlarmReceiver> receivers = List.of(WebhookReceiver.parse("alertmanager=http://" + host, Map.of()));
         List<Issue> mild = List.of(warning("memory-full", "a:1"));
         List<Issue> bad = List.of(error("memory-full", "a:1"));
-        try (Alarms alarms = new Alarms(receivers, List.of(name), Severity.WARN, folder, clock)) {
-            alarms.findings(name, NONE, mild, NONE, clock.millis());
+        try (AlarmDispatcher alarms = new AlarmDispatcher(receivers, List.of(name), Severity.WARN, folder, clock)) {
+            alarms.updateFindings(name, NONE, mild, NONE, clock.millis());
             await().atMost(Watching.PATIENCE)
                     .until(() -> alarms.view().receivers().get(0).problem() != null);
             startAlertmanager();
             untilActive("memory-full warning");
-            alarms.findings(name, mild, bad, NONE, clock.millis());
+            alarms.updateFindings(name, mild, bad, NONE, clock.millis());
             untilActive("memory-full critical");
         }
         killAlertmanager(); // it keeps no alert on its disk
         startAlertmanager();
         untilActive();
-        try (Alarms alarms = new Alarms(receivers, List.of(name), Severity.WARN, folder, clock)) {
-            alarms.findings(name, bad, bad, NONE, clock.millis());
+        try (AlarmDispatcher alarms = new AlarmDispatcher(receivers, List.of(name), Severity.WARN, folder, clock)) {
+            alarms.updateFindings(name, bad, bad, NONE, clock.millis());
             untilActive("memory-full critical");
-            alarms.event(name, Findings.failover(clock.millis()), "main", clock.millis());
-            alarms.findings(name, bad, NONE, NONE, clock.millis());
+            alarms.onEvent(name, Findings.failover(clock.millis()), "main", clock.millis());
+            alarms.updateFindings(name, bad, NONE, NONE, clock.millis());
             untilActive("failover critical");
         }
-        assertThat(Alarms.test(receivers, clock, line -> {})).isTrue();
+        assertThat(AlarmDispatcher.sendTestAlarm(receivers, clock, line -> {})).isTrue();
         await().atMost(Watching.PATIENCE)
                 .untilAsserted(() -> assertThat(person.all("/commonAnnotations/summary"))
                         .anyMatch(summary -> summary.contains(name + ": failover at main: the new primary is new:1"))

@@ -30,12 +30,12 @@ class DeliveryTest {
     @TempDir
     Path folder;
 
-    private Alarms start(Path history, AlarmReceiver... receivers) {
-        return new Alarms(List.of(receivers), List.of("shop"), Severity.WARN, history, clock);
+    private AlarmDispatcher start(Path history, AlarmReceiver... receivers) {
+        return new AlarmDispatcher(List.of(receivers), List.of("shop"), Severity.WARN, history, clock);
     }
 
-    private void tell(Alarms alarms, List<Issue> before, List<Issue> after) {
-        alarms.findings("shop", before, after, NONE, clock.millis());
+    private void tell(AlarmDispatcher alarms, List<Issue> before, List<Issue> after) {
+        alarms.updateFindings("shop", before, after, NONE, clock.millis());
     }
 
     private static void until(Callable<Boolean> condition) {
@@ -54,17 +54,17 @@ class DeliveryTest {
         try (StandIn robot = new StandIn("200 {\"errcode\":310000,\"errmsg\":\"sign not match\"}");
                 StandIn plain = new StandIn("204 ")) {
             AlarmReceiver[] receivers = {
-                AlarmAddress.parse("dingtalk=" + robot.url("/?access_token=t0ps3cret"), Map.of()),
-                AlarmAddress.plain(plain.url("/t0ps3cret"))
+                WebhookReceiver.parse("dingtalk=" + robot.url("/?access_token=t0ps3cret"), Map.of()),
+                WebhookReceiver.plain(plain.url("/t0ps3cret"))
             };
             Path file = folder.resolve("alarms.json");
             Path crashed;
-            try (Alarms alarms = start(folder, receivers)) {
+            try (AlarmDispatcher alarms = start(folder, receivers)) {
                 tell(alarms, NONE, FULL);
                 until(() -> Files.exists(file)
                         && Files.readString(file).contains("sign not match")
                         && Files.readString(file).contains("\"sent\""));
-                assertThat(alarms.failed()).isOne();
+                assertThat(alarms.failedCount()).isOne();
                 assertThat(alarms.view().alarms())
                         .extracting(AlarmView.Delivery::outcome)
                         .containsExactlyInAnyOrder("sent", "waiting");
@@ -73,7 +73,7 @@ class DeliveryTest {
             assertThat(file).content().doesNotContain("t0ps3cret");
             robot.calls.clear();
             robot.answer = call -> "200 {\"errcode\":0}";
-            try (Alarms alarms = start(crashed, receivers)) {
+            try (AlarmDispatcher alarms = start(crashed, receivers)) {
                 tell(alarms, NONE, NONE); // the history had not been saved, and the first examination is still to come
                 tell(alarms, NONE, FULL);
                 until(() -> alarms.view().alarms().stream()
@@ -89,13 +89,13 @@ class DeliveryTest {
     void aCommandRunsOnceAlsoIfItFailsOrWatchCrashesMeanwhile() throws IOException {
         AlarmReceiver command = new AlarmReceiver.Command("cd '" + folder
                 + "'; echo $LOCKSTEP_ALARM_STATUS >> ran; mkdir crashed 2>&- && cp alarms.json crashed; exit 3");
-        try (Alarms alarms = start(folder, command)) {
+        try (AlarmDispatcher alarms = start(folder, command)) {
             tell(alarms, NONE, FULL);
-            until(() -> alarms.failed() == 1);
+            until(() -> alarms.failedCount() == 1);
         }
-        try (Alarms alarms = start(folder.resolve("crashed"), command)) {
+        try (AlarmDispatcher alarms = start(folder.resolve("crashed"), command)) {
             tell(alarms, FULL, NONE);
-            until(() -> alarms.failed() == 1);
+            until(() -> alarms.failedCount() == 1);
         }
         assertThat(Files.readAllLines(folder.resolve("ran"))).containsExactly("firing", "resolved");
     }
@@ -104,13 +104,13 @@ class DeliveryTest {
     void afterAnUpgradeTheUrlHearsNothingTwiceAndANewServiceHearsWhatHolds() {
         try (StandIn slack = new StandIn("200 ok");
                 StandIn plain = new StandIn("200 ");
-                Alarms alarms = start(
+                AlarmDispatcher alarms = start(
                         folder,
-                        AlarmAddress.parse("slack=" + slack.url("/"), Map.of()),
-                        AlarmAddress.plain(plain.url("/")))) {
+                        WebhookReceiver.parse("slack=" + slack.url("/"), Map.of()),
+                        WebhookReceiver.plain(plain.url("/")))) {
             tell(alarms, FULL, FULL);
             until(() -> !slack.calls.isEmpty());
-            alarms.event("shop", Findings.failover(0), "main", clock.millis());
+            alarms.onEvent("shop", Findings.failover(0), "main", clock.millis());
             until(() -> !plain.calls.isEmpty());
             assertThat(plain.all("/finding/code")).containsExactly("failover");
             assertThat(slack.all("/text")).singleElement().asString().contains("memory-full");
@@ -121,7 +121,7 @@ class DeliveryTest {
     void aDamagedFileIsSetAsideAndWhatHoldsIsSentAgain() throws IOException {
         Files.writeString(folder.resolve("alarms.json"), "{\"format\":1}");
         try (StandIn plain = new StandIn("200 ");
-                Alarms alarms = start(folder, AlarmAddress.plain(plain.url("/")))) {
+                AlarmDispatcher alarms = start(folder, WebhookReceiver.plain(plain.url("/")))) {
             tell(alarms, FULL, FULL);
             until(() -> !plain.calls.isEmpty());
             assertThat(folder.resolve("alarms.json.damaged")).exists();

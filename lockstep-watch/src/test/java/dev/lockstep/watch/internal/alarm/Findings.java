@@ -20,7 +20,7 @@ final class Findings {
     }
 
     static List<Alarm> firing(String name, Issue... issues) {
-        return Alarm.between(name, List.of(), List.of(issues), Severity.NOTE, 0);
+        return Alarm.forChanges(name, List.of(), List.of(issues), Severity.NOTE, 0);
     }
 
     static Event failover(long at) {

@@ -20,7 +20,7 @@ class OutboxTest {
 
     private static final Issue A = error("a", "x:1");
     private static final Issue B = warning("b", "x:1");
-    private static final Function<String, @Nullable NotTaken> TAKES = text -> null;
+    private static final Function<String, @Nullable DeliveryException> TAKES = text -> null;
 
     private final List<String> taken = new ArrayList<>();
     private final List<Delivery> log = new ArrayList<>();
@@ -29,7 +29,7 @@ class OutboxTest {
     private int calls;
 
     private Outbox of(String form, Outbox.Saved saved) {
-        return new Outbox(form, AlarmAddress.parse(form + "=http://127.0.0.1:1/", Map.of()), saved, log::add);
+        return new Outbox(form, WebhookReceiver.parse(form + "=http://127.0.0.1:1/", Map.of()), saved, log::add);
     }
 
     private void restart() {
@@ -38,22 +38,22 @@ class OutboxTest {
     }
 
     private void holds(Issue... issues) {
-        outbox.follow("shop", List.of(issues), List.of(), now);
+        outbox.updateFindings("shop", List.of(issues), List.of(), now);
     }
 
-    private void run(long seconds, Function<String, @Nullable NotTaken> receiver) {
+    private void run(long seconds, Function<String, @Nullable DeliveryException> receiver) {
         for (long end = now + seconds * 1_000; now < end; now += 1_000) {
             for (Outbox.Message message = outbox.next(now); message != null; message = outbox.next(now)) {
                 String text = message.alarms().stream()
                         .map(alarm -> alarm.status() + " " + alarm.finding().code())
                         .collect(Collectors.joining(", "));
-                NotTaken failure = receiver.apply(text);
+                DeliveryException failure = receiver.apply(text);
                 calls++;
                 if (failure == null) {
                     taken.add(text);
-                    outbox.taken(message, now);
+                    outbox.onDelivered(message, now);
                 } else {
-                    outbox.failed(message, failure, now);
+                    outbox.onFailed(message, failure, now);
                 }
             }
         }
@@ -64,7 +64,7 @@ class OutboxTest {
         holds(A);
         holds(A, B);
         holds(B);
-        run(3_600, text -> NotTaken.away("away", 0));
+        run(3_600, text -> DeliveryException.unavailable("away", 0));
         assertThat(outbox.failures()).isOne();
         assertThat(outbox.waiting()).hasSize(3).allMatch(each -> "away".equals(each.problem()));
         restart();
@@ -76,7 +76,7 @@ class OutboxTest {
     @Test
     void aReceiverThatRefusedEverythingGetsAllInOrder() {
         holds(A, B);
-        run(600, text -> NotTaken.refused("wrong token"));
+        run(600, text -> DeliveryException.refused("wrong token"));
         run(31, TAKES);
         assertThat(taken).containsExactly("firing a", "firing b");
     }
@@ -84,7 +84,8 @@ class OutboxTest {
     @Test
     void refusedAlarmsBlockNoOtherAndAreNeverResolved() {
         holds(A, error("a", "x:2"), B);
-        Function<String, @Nullable NotTaken> picky = text -> text.equals("firing a") ? NotTaken.refused("no") : null;
+        Function<String, @Nullable DeliveryException> picky =
+                text -> text.equals("firing a") ? DeliveryException.refused("no") : null;
         run(60, picky);
         assertThat(taken).containsExactly("firing b");
         holds();
@@ -97,19 +98,21 @@ class OutboxTest {
     @Test
     void aRefusedAlarmIsTriedWhileItsFindingHolds() {
         holds(A, B);
-        run(2 * Outbox.LONGEST_WAIT / 1_000, text -> text.equals("firing a") ? NotTaken.refused("no") : null);
+        run(
+                2 * Outbox.MAX_AGE_MILLIS / 1_000,
+                text -> text.equals("firing a") ? DeliveryException.refused("no") : null);
         run(301, TAKES);
         assertThat(taken).containsExactly("firing b", "firing a");
     }
 
     @Test
     void whatWaitsIsBoundedButAFindingThatHoldsStays() {
-        for (int i = 0; i < Outbox.MOST_WAITING; i++) {
+        for (int i = 0; i < Outbox.MAX_QUEUED; i++) {
             holds(A, B);
             holds(A);
         }
-        assertThat(outbox.view().waiting()).isLessThanOrEqualTo(Outbox.MOST_WAITING);
-        now += Outbox.LONGEST_WAIT;
+        assertThat(outbox.view().waiting()).isLessThanOrEqualTo(Outbox.MAX_QUEUED);
+        now += Outbox.MAX_AGE_MILLIS;
         run(1, TAKES);
         assertThat(taken).containsExactly("firing a");
     }
@@ -156,8 +159,8 @@ class OutboxTest {
     @Test
     void anEndSaysWhyUnlessTheFindingIsGone() {
         holds(A, error("data-lost", "main"));
-        outbox.follow("shop", List.of(B), List.of(A), now);
-        outbox.keep(List.of("another"), now);
+        outbox.updateFindings("shop", List.of(B), List.of(A), now);
+        outbox.retainNames(List.of("another"), now);
         run(1, TAKES);
         assertThat(log)
                 .filteredOn(each -> each.status().equals("resolved"))

@@ -26,9 +26,9 @@ class DataHistoryTest {
     private static Loss answer(DataHistory history, Shard shard, long keys, long flushes, long now) {
         String info = "run_id:id\r\nused_memory:2048\r\nmaxmemory:0\r\ncmdstat_flushall:calls=" + flushes
                 + "\r\n# Keyspace\r\ndb0:keys=" + keys;
-        history.meet(List.of(shard), now);
-        Loss loss = history.take(Census.of("a:1", info, now), shard);
-        history.show(shard, now, now);
+        history.matchShards(List.of(shard), now);
+        Loss loss = history.addSample(DataSample.of("a:1", info, now), shard);
+        history.recordCurrentStats(shard, now, now);
         return loss;
     }
 
@@ -42,7 +42,7 @@ class DataHistoryTest {
                 Json.MAPPER.readValue(Json.MAPPER.writeValueAsString(history.saved(NOW)), DataHistory.Saved.class));
         List<Shard> present = List.of(shard("99990000", 100, 199), shard("4567ef01", 0, 90));
 
-        assertThat(history.meet(present, NOW + 4_000)).isEqualTo(Map.of("0123abcd", "4567ef01"));
+        assertThat(history.matchShards(present, NOW + 4_000)).isEqualTo(Map.of("0123abcd", "4567ef01"));
         Series.Columns columns = history.columns(Range.MINUTES, NOW + 4_000).get(0);
         assertThat(columns.shard()).isEqualTo("4567ef01");
         assertThat(columns.at()).containsExactly(NOW + 1_000, NOW + 4_000);
@@ -50,9 +50,9 @@ class DataHistoryTest {
         assertThat(columns.usedBytes()).containsExactly(2_048, 2_048);
         assertThat(history.columns(Range.MINUTES, NOW + 400_000)).isEmpty();
         assertThat(history.losses().get(0).finding("shop").where()).isEqualTo("slots 0-99, 2027-01-15T08:00:03Z");
-        history.meet(present, NOW + Loss.TOLD_FOR.toMillis());
+        history.matchShards(present, NOW + Loss.RETENTION.toMillis());
         assertThat(history.losses()).extracting(Loss::shard).containsExactly("4567ef01");
-        history.meet(present, NOW + Loss.TOLD_FOR.toMillis() + 3_000);
+        history.matchShards(present, NOW + Loss.RETENTION.toMillis() + 3_000);
         assertThat(history.losses()).isEmpty();
     }
 
@@ -70,7 +70,7 @@ class DataHistoryTest {
             answer(history, one, 1, flush, NOW + flush * 1_000);
         }
         assertThat(history.losses())
-                .hasSize(DataHistory.MOST_LOSSES_OF_A_SHARD + 1)
+                .hasSize(DataHistory.MAX_LOSSES_PER_SHARD + 1)
                 .anyMatch(loss -> loss.keysBefore() == 9_000);
     }
 
@@ -92,12 +92,12 @@ class DataHistoryTest {
         List<Shard> before = List.of(shard("one", 0, 299), shard("other", 300, 599));
         List<Shard> after = List.of(shard("one", 0, 199), shard("other", 200, 599));
         before.forEach(shard -> answer(history, shard, 3_000, 0, NOW));
-        history.followSlots(before, NOW);
+        history.checkSlotMoves(before, NOW);
         answer(history, before.get(0), 2_000, 0, NOW + 1_000);
         answer(history, after.get(1), keysOfHeir, 0, NOW + 2_000);
 
-        assertThat(history.followSlots(after, NOW + 2_000)).isEmpty();
-        assertThat(history.followSlots(after, NOW + 2_000 + SlotMoves.SETTLES_MILLIS))
+        assertThat(history.checkSlotMoves(after, NOW + 2_000)).isEmpty();
+        assertThat(history.checkSlotMoves(after, NOW + 2_000 + SlotMoveLossDetector.SETTLE_MILLIS))
                 .hasSize(losses)
                 .allMatch(loss -> loss.keysBefore() == 3_000 && loss.keysAfter() == 2_000);
     }
@@ -108,13 +108,13 @@ class DataHistoryTest {
         List<Shard> before = List.of(shard("one", 0, 299), shard("other", 300, 599));
         List<Shard> after = List.of(shard("other", 0, 599));
         before.forEach(shard -> answer(history, shard, 3_000, 0, NOW));
-        history.followSlots(before, NOW);
-        history.take(
-                Census.of("a:1", "run_id:id\r\ncmdstat_del:calls=3\r\n# Keyspace\r\n", NOW + 1_000), before.get(0));
+        history.checkSlotMoves(before, NOW);
+        history.addSample(
+                DataSample.of("a:1", "run_id:id\r\ncmdstat_del:calls=3\r\n# Keyspace\r\n", NOW + 1_000), before.get(0));
 
-        history.followSlots(after, NOW + 4_000);
+        history.checkSlotMoves(after, NOW + 4_000);
 
-        assertThat(history.followSlots(after, NOW + 4_000 + SlotMoves.SETTLES_MILLIS))
+        assertThat(history.checkSlotMoves(after, NOW + 4_000 + SlotMoveLossDetector.SETTLE_MILLIS))
                 .isEmpty();
     }
 
@@ -124,13 +124,13 @@ class DataHistoryTest {
         Shard shard = shard("one", 0, 99);
         String info =
                 "run_id:%s\r\nmaster_replid:%<s\r\nuptime_in_seconds:0\r\naof_current_size:%d\r\n# Keyspace\r\ndb0:keys=5";
-        history.meet(List.of(shard), NOW);
-        history.take(Census.of("a:1", info.formatted("a", 900), NOW), shard);
-        history.take(Census.of("a:1", info.formatted("b", 900), NOW + 1_000), shard);
-        assertThat(history.doubtedAt(shard)).isZero();
+        history.matchShards(List.of(shard), NOW);
+        history.addSample(DataSample.of("a:1", info.formatted("a", 900), NOW), shard);
+        history.addSample(DataSample.of("a:1", info.formatted("b", 900), NOW + 1_000), shard);
+        assertThat(history.unverifiedRestartAtMillis(shard)).isZero();
 
-        assertThat(history.take(Census.of("a:1", info.formatted("c", 100), NOW + 2_000), shard))
+        assertThat(history.addSample(DataSample.of("a:1", info.formatted("c", 100), NOW + 2_000), shard))
                 .isNull();
-        assertThat(history.doubtedAt(shard)).isEqualTo(NOW + 2_000);
+        assertThat(history.unverifiedRestartAtMillis(shard)).isEqualTo(NOW + 2_000);
     }
 }

@@ -32,7 +32,7 @@ class CopyMembersTest {
             .mapToObj(place -> new CopyServer(Access.of("0", null), () -> states.get(place), registry -> {}))
             .toList();
     private final List<URI> urls = servers.stream().map(CopyServer::uri).toList();
-    private FollowedCopy copy = follow(urls);
+    private CopyMonitor copy = follow(urls);
     private long now;
 
     @AfterEach
@@ -40,8 +40,8 @@ class CopyMembersTest {
         servers.forEach(CopyServer::close);
     }
 
-    private static FollowedCopy follow(List<URI> urls) {
-        return new FollowedCopy("large", urls, () -> null, Duration.ofSeconds(10), List.of());
+    private static CopyMonitor follow(List<URI> urls) {
+        return new CopyMonitor("large", urls, () -> null, Duration.ofSeconds(10), List.of());
     }
 
     private static CopyState live(int index, long lagMillis) {
@@ -58,13 +58,13 @@ class CopyMembersTest {
     }
 
     private CopyView once() {
-        copy.duty(Runnable::run, Clock.fixed(Instant.ofEpochMilli(now), ZoneOffset.UTC));
+        copy.poll(Runnable::run, Clock.fixed(Instant.ofEpochMilli(now), ZoneOffset.UTC));
         return copy.view();
     }
 
     private CopyView lasting() {
         once();
-        now += CopyRules.PATIENCE;
+        now += CopyRules.DEBOUNCE_MILLIS;
         return once();
     }
 
@@ -164,7 +164,7 @@ class CopyMembersTest {
         assertThat(once().state().comparison())
                 .isEqualTo(new Comparison(Instant.ofEpochSecond(7), "equal", 300, 0, "equal"));
         states = List.of(compared(0, "equal", 0), compared(1, "failed", 0), compared(2, "equal", 0));
-        assertThat(CopyRules.failed(once().state().comparison())).isTrue();
+        assertThat(CopyRules.checkFailedComparison(once().state().comparison())).isTrue();
         states = List.of(compared(0, "failed", 0), compared(1, "different", 2), live(2, 0));
         assertThat(codes(lasting().findings())).containsExactly("copy-differs");
     }

@@ -30,13 +30,13 @@ class CopyRulesTest {
     }
 
     private List<String> once(CopyState state) {
-        issues = rules.answered(state, issues, now);
+        issues = rules.evaluate(state, issues, now);
         return codes(issues);
     }
 
     private List<String> lasting(CopyState state) {
         once(state);
-        now += CopyRules.PATIENCE;
+        now += CopyRules.DEBOUNCE_MILLIS;
         return once(state);
     }
 

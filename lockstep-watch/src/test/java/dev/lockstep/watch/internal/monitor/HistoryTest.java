@@ -36,26 +36,26 @@ class HistoryTest {
     void aFlappingNodeLeavesABoundedFileThatOpensWhole() throws IOException {
         History history = new History(History.Saved.EMPTY);
         long now = 0;
-        for (int i = 0; i < 2 * History.MOST_SPANS; i++) {
+        for (int i = 0; i < 2 * History.MAX_SPANS; i++) {
             now += 50_000;
             history.state("shard", "node", i % 2 == 0 ? "replica" : "no-answer", now);
-            history.lag(i, now);
+            history.recordLag(i, now);
             if (i % 10 == 0) {
                 history.add(Event.of(now, Event.NO_ANSWER, "shard", "node"));
             }
-            history.keep(Set.of("node"), now);
+            history.prune(Set.of("node"), now);
         }
         History.Saved saved = history.saved(now);
-        assertThat(saved.spans()).hasSize(History.MOST_SPANS + 1);
-        assertThat(saved.events()).hasSize(History.MOST_EVENTS);
+        assertThat(saved.spans()).hasSize(History.MAX_SPANS + 1);
+        assertThat(saved.events()).hasSize(History.MAX_EVENTS);
         try (HistoryStore store = new HistoryStore(folder)) {
             store.save("../shop", Stored.of(saved, List.of(), List.of()));
             assertThat(store.load("../shop").history()).isEqualTo(saved);
             assertThat(store.load("../SHOP")).isEqualTo(Stored.EMPTY);
         }
         assertThat(Files.size(file())).isLessThan(2 << 20);
-        history.keep(Set.of(), now);
-        history.keep(Set.of(), now + Range.WEEK.millis + 1);
+        history.prune(Set.of(), now);
+        history.prune(Set.of(), now + Range.WEEK.millis + 1);
         assertThat(history.saved(now).spans()).isEmpty();
     }
 
@@ -106,8 +106,10 @@ class HistoryTest {
                         .keys())
                 .startsWith(100)
                 .endsWith(0);
-        assertThat(stored.replicas()).extracting(ReplicaRules.Known::address).containsExactly("127.0.0.1:6480");
-        assertThat(Watching.codes(stored.alarmed()))
+        assertThat(stored.replicas())
+                .extracting(ReplicaRules.KnownReplica::address)
+                .containsExactly("127.0.0.1:6480");
+        assertThat(Watching.codes(stored.alarmedIssues()))
                 .contains("data-lost", "replica-down")
                 .doesNotContain("no-fence");
     }
@@ -157,11 +159,11 @@ class HistoryTest {
         long now = 10_000_000;
         history.state("shard", "node", "replica", now + 3_000_000);
         history.state("shard", "node", "primary", now + 3_600_000);
-        history.lag(7, now + 3_600_000);
+        history.recordLag(7, now + 3_600_000);
         history.state("shard", "node", "primary", now);
-        History.Picture picture = history.picture(Range.HOUR, now + 1_000);
+        History.Timeline picture = history.timeline(Range.HOUR, now + 1_000);
         assertThat(picture.nodes().get(0).spans())
-                .containsExactly(new History.Picture.Part(Instant.ofEpochMilli(now), picture.to(), "primary"));
+                .containsExactly(new History.Timeline.Part(Instant.ofEpochMilli(now), picture.to(), "primary"));
         assertThat(picture.lag()).isEmpty();
     }
 

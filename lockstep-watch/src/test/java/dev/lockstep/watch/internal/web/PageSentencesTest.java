@@ -32,28 +32,32 @@ class PageSentencesTest {
     @BeforeAll
     static void read() throws IOException {
         MADE.addAll(Sentences.in(sources("doctor", ".*")));
-        MADE.addAll(Sentences.in(
-                sources("watch", "(?!(AccessPolicy|Board|Page|WatchMeters|WatchSettings|WebServer|HistoryStore)$).*")));
+        MADE.addAll(Sentences.in(sources(
+                "watch",
+                "(?!(AccessPolicy|StateEndpoints|Page|WatchMeters|WatchSettings|WebServer|HistoryStore)$).*")));
         MADE.addAll(
                 Sentences.in(
                         sources(
                                 "topology",
-                                "Abilities|AdminConnection|AnnouncedAddress|ConnectionStyle|Credentials|Diagnosis|Electorate|FileText"
-                                        + "|FollowDecision|HandshakeLimit|InfoText|ProblemText|Node|NodeProbe|OneShard|PrimaryDecision"
+                                "PrimaryCapabilities|AdminConnection|AnnouncedAddress|ConnectionStyle|Credentials|Diagnosis|Electorate|FileText"
+                                        + "|ReplicationLoginDecision|HandshakeTimeoutCustomizer|InfoText|ProblemText|Node|NodeProbe|SingleShard|PrimaryDecision"
                                         + "|ProbeConnection|Problem|Promise|SecretFile|SentinelProbe|ServerProbe|Shard|TopologyWatcher")));
         MADE.addAll(
                 Sentences.in(
                         sources(
                                 "sync",
-                                "PsyncConnection|PsyncRefusal|PsyncSource|RetryLaterException|ServerLinkOpener|ShardArrival|ShardNodes")));
-        MADE.addAll(Sentences.in(
-                sources("sync", "ClosedFiles|FolderReader|CheckedText|SourceTrouble|AbandonmentWatcher|StaleNote")));
+                                "PsyncConnection|PsyncRefusal|PsyncSource|RetryLaterException|ServerLinkOpener|ShardReceiver|ShardNodes")));
+        MADE.addAll(
+                Sentences.in(
+                        sources(
+                                "sync",
+                                "ClosedFileUploader|BackupMetadataReader|ChecksummedText|SourceHealth|AbandonmentWatcher|StaleMarkerFile")));
         MADE.addAll(Sentences.passedTo("describe", sources("sync", "StoppedCopyDetector")));
         MADE.addAll(Sentences.passedTo(
-                "RetryLaterException|unanswered|slotsMoving|SlotsMovedException|Trouble|hindered|setback|startOver",
+                "RetryLaterException|noReplyError|slotsMoving|SlotsMovedException|WriteFailure|reportBlocked|reportTransientFailure|onTransientFailure|onSessionFailed|startOver",
                 sources("sync", ".*")));
-        MADE.addAll(Sentences.passedTo("hindrance", sources("sync", "ShardCopy")));
-        MADE.addAll(Sentences.passedTo("Comparison", sources("cli", "RepeatedComparison")));
+        MADE.addAll(Sentences.passedTo("blockedReason", sources("sync", "ShardCopy")));
+        MADE.addAll(Sentences.passedTo("Comparison", sources("cli", "PeriodicComparison")));
 
         Pattern entry = Pattern.compile("(?m)^(\\+ )?(\\S.*)\\n +(.+)");
         for (String file : Page.FILES) {

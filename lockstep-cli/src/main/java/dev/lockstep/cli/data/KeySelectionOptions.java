@@ -1,0 +1,107 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.sync.SyncSettings;
+import dev.lockstep.sync.verify.Verify;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options that select keys, and map them. Without them, all keys are selected. */
+final class KeySelectionOptions {
+
+    @Option(
+            names = {"--include", "--match"},
+            paramLabel = "PATTERN",
+            description =
+                    "Only keys that match this pattern, such as 'user:*'. A byte can be written as \\xHH. Can be repeated.",
+            order = 3)
+    private List<String> include = new ArrayList<>();
+
+    @Option(
+            names = "--exclude",
+            paramLabel = "PATTERN",
+            description = "No keys that match this pattern. Can be repeated.",
+            order = 4)
+    private List<String> exclude = new ArrayList<>();
+
+    @Option(
+            names = "--databases",
+            paramLabel = "N",
+            split = ",",
+            description = "Numbers of databases. Default: all that have keys.",
+            order = 5)
+    private Set<Integer> databases = new TreeSet<>();
+
+    @Option(
+            names = "--map-database",
+            paramLabel = "FROM=TO",
+            split = ",",
+            description = "A database of the source has another number at the target, such as 2=0. Can be repeated.",
+            order = 6)
+    private List<String> mappedDatabases = new ArrayList<>();
+
+    @Option(
+            names = "--map-prefix",
+            paramLabel = "OLD=NEW",
+            description =
+                    "Keys that begin with OLD begin with NEW at the target, such as old:=new:. Either may be empty. Can be"
+                            + " repeated.",
+            order = 6)
+    private List<String> mappedPrefixes = new ArrayList<>();
+
+    @Option(
+            names = "--copy-name",
+            paramLabel = "NAME",
+            description =
+                    "The name of this copy, if several sources are copied into one target. The options above must keep their"
+                            + " keys apart. Function libraries that only the target has are ignored.",
+            order = 7)
+    private @Nullable String copyName;
+
+    boolean hasPatterns() {
+        return !include.isEmpty() || !exclude.isEmpty();
+    }
+
+    /** @throws IllegalArgumentException if an option is malformed */
+    SyncSettings applyTo(SyncSettings settings) {
+        SyncSettings result = settings.include(include.toArray(String[]::new))
+                .exclude(exclude.toArray(String[]::new))
+                .databases(databases);
+        for (String pair : mappedDatabases) {
+            result = result.mapDatabase(parseDatabase(pair, 0), parseDatabase(pair, 1));
+        }
+        for (String pair : mappedPrefixes) {
+            result = result.mapPrefix(parsePrefix(pair, 0), parsePrefix(pair, 1));
+        }
+        return copyName == null ? result : result.copyName(copyName);
+    }
+
+    /** @throws IllegalArgumentException if an option is malformed */
+    Verify applyTo(Verify verify) {
+        verify.include(include.toArray(String[]::new))
+                .exclude(exclude.toArray(String[]::new))
+                .databases(databases);
+        mappedDatabases.forEach(pair -> verify.mapDatabase(parseDatabase(pair, 0), parseDatabase(pair, 1)));
+        mappedPrefixes.forEach(pair -> verify.mapPrefix(parsePrefix(pair, 0), parsePrefix(pair, 1)));
+        return copyName == null ? verify : verify.sharedTarget();
+    }
+
+    private static int parseDatabase(String pair, int side) {
+        if (!pair.matches("\\s*\\d{1,9}\\s*=\\s*\\d{1,9}\\s*")) {
+            throw new IllegalArgumentException("--map-database got '" + pair + "'; expected two numbers, such as 2=0");
+        }
+        return Integer.parseInt(pair.split("=", -1)[side].strip());
+    }
+
+    private static String parsePrefix(String pair, int side) {
+        String[] parts = pair.split("=", -1);
+        if (parts.length != 2) {
+            throw new IllegalArgumentException("--map-prefix got '" + pair + "'; expected OLD=NEW, such as old:=new:."
+                    + " Write an equals sign within a prefix as \\x3d");
+        }
+        return parts[side];
+    }
+}

@@ -1,0 +1,236 @@
+package dev.lockstep.client.internal.call;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.lockstep.client.internal.runtime.Scheduler;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Times out pending calls (application commands) at their deadline, wherever they are queued.
+ *
+ * <p>Any thread may add calls, and one timer thread sweeps. A sweep every few milliseconds costs less than a timer for each call, since
+ * most calls complete before a sweep sees them. The sweeps stop while no call is pending.
+ */
+public final class DeadlineSweeper {
+    /* New calls form lock-free stacks that are linked through the calls themselves. A sweep takes each stack whole, and moves the
+     * incomplete calls to its own list. */
+
+    public static final long SWEEP_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+    /** A sweep this late means that the JVM was paused. Replies that arrived meanwhile get a grace period to be read. */
+    private static final long STALL_THRESHOLD_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    private static final long STALL_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(30);
+    /** The interval while all open calls block in a server, far from their deadlines, as those of idle queue consumers do. */
+    static final long SLOW_SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    private static final int STRIPES = 4;
+
+    /** Ends calls before their deadline. Runs with each sweep, on the timer thread and under no lock. */
+    public interface Limiter {
+        /** Returns whether it has failed any of the calls. */
+        boolean enforce(List<Call> pending, long nowNanos);
+    }
+
+    private final Scheduler scheduler;
+    private final @Nullable Limiter limiter;
+
+    /** Takes ended calls out of the queues in which they count against a limit. */
+    private final Runnable afterExpiry;
+
+    private final AtomicReferenceArray<@Nullable Call> stackHeads = new AtomicReferenceArray<>(STRIPES);
+
+    private final AtomicBoolean sweepScheduled = new AtomicBoolean();
+
+    @GuardedBy("this")
+    private final List<Call> pending = new ArrayList<>();
+
+    /** Whether a call has expired since the last sweep. Confined to the timer thread. */
+    private boolean expired;
+
+    private volatile long sweptAtNanos;
+
+    /** Written only by the timer thread. */
+    private volatile boolean slowSweepPlanned;
+
+    public DeadlineSweeper(Scheduler scheduler, Runnable afterExpiry, @Nullable Limiter limiter) {
+        this.limiter = limiter;
+        this.afterExpiry = afterExpiry;
+        this.scheduler = scheduler;
+        this.sweptAtNanos = scheduler.nowNanos();
+    }
+
+    public void add(Call call) {
+        add(call, call);
+        expireIfShort(call);
+    }
+
+    /** The next sweep would come too late for a call with so little time. */
+    private void expireIfShort(Call call) {
+        long timeoutNanos = call.deadlineNanos - call.invokedAtNanos;
+        if (timeoutNanos < 2 * SWEEP_INTERVAL_NANOS) {
+            scheduler.schedule(timeoutNanos, () -> expire(call));
+        }
+    }
+
+    public void addAll(List<Call> calls) {
+        calls.forEach(this::expireIfShort);
+        for (int i = 1; i < calls.size(); i++) {
+            calls.get(i).previousInStack = calls.get(i - 1);
+        }
+        if (!calls.isEmpty()) {
+            add(calls.get(0), calls.get(calls.size() - 1));
+        }
+    }
+
+    /** Adds a chain of calls, each of which links to the one before. */
+    private void add(Call first, Call last) {
+        int stripe = (int) Thread.currentThread().getId() & (STRIPES - 1);
+        Call head;
+        do {
+            head = stackHeads.get(stripe);
+            first.previousInStack = head;
+        } while (!stackHeads.compareAndSet(stripe, head, last));
+        scheduleSweep();
+    }
+
+    /** Whether a call is pending, or was a moment ago. */
+    public boolean hasPendingCalls() {
+        return sweepScheduled.get() || slowSweepPlanned;
+    }
+
+    /** Whether a call was pending, or the client was created, within this time. */
+    public boolean hadCallsWithin(long nanos) {
+        return scheduler.nowNanos() - sweptAtNanos < nanos;
+    }
+
+    private void scheduleSweep() {
+        if (!sweepScheduled.get() && sweepScheduled.compareAndSet(false, true)) {
+            schedule(SWEEP_INTERVAL_NANOS, this::sweep);
+        }
+    }
+
+    private void sweepSlowly() {
+        if (!slowSweepPlanned) {
+            slowSweepPlanned = true;
+            schedule(SLOW_SWEEP_NANOS, () -> {
+                boolean isOnlySweep = sweepScheduled.compareAndSet(false, true);
+                slowSweepPlanned = false;
+                if (isOnlySweep) {
+                    sweep();
+                }
+            });
+        }
+    }
+
+    private void schedule(long delayNanos, Runnable sweep) {
+        long scheduledAtNanos = scheduler.nowNanos();
+        scheduler.schedule(delayNanos, () -> {
+            if (scheduler.nowNanos() - scheduledAtNanos > STALL_THRESHOLD_NANOS) {
+                scheduler.schedule(STALL_GRACE_NANOS, sweep);
+            } else {
+                sweep.run();
+            }
+        });
+    }
+
+    /** A durable call is left out, since its deadline moves earlier when the reply arrives. */
+    private static boolean isBlockedInServer(Call call, long nowNanos) {
+        return call.sentTo != null
+                && call.deadlineNanos - nowNanos > 2 * SLOW_SWEEP_NANOS
+                && !call.isDurable()
+                && call.traits.blocks(call.request);
+    }
+
+    /** Ends the calls that are due before the next sweep, so that none outlives its deadline. */
+    private void sweep() {
+        sweepScheduled.set(false); // first, so that a call which this sweep misses schedules the next
+        long nowNanos = scheduler.nowNanos();
+        sweptAtNanos = nowNanos;
+        List<Call> due = new ArrayList<>();
+        synchronized (this) {
+            // While calls keep coming, sweeping on spares their callers the timer.
+            if (drainStacks() || !pending.stream().allMatch(call -> isBlockedInServer(call, nowNanos))) {
+                scheduleSweep();
+            } else if (!pending.isEmpty()) {
+                sweepSlowly();
+            }
+            pending.removeIf(call -> {
+                boolean done = isDone(call);
+                if (!done
+                        && call.deadlineNanos - nowNanos
+                                <= Math.min(SWEEP_INTERVAL_NANOS, call.policy.timeoutNanos() / 2)) {
+                    due.add(call);
+                    return true;
+                }
+                return done;
+            });
+        }
+        due.forEach(this::expire);
+        if (limiter != null && limiter.enforce(pendingCalls(), nowNanos)) {
+            expired = true;
+        }
+        if (expired) {
+            expired = false;
+            afterExpiry.run();
+        }
+    }
+
+    private synchronized List<Call> pendingCalls() {
+        return List.copyOf(pending);
+    }
+
+    /** Whether a thread that waits without a call of its own must add one, so that it is counted. */
+    public boolean hasLimiter() {
+        return limiter != null;
+    }
+
+    private void expire(Call call) {
+        if (!isDone(call)) {
+            call.expire();
+            expired = true;
+        }
+    }
+
+    /** Fails all pending calls. {@code when} is a phrase for the exception message. */
+    public void abortAll(String when) {
+        List<Call> remaining;
+        synchronized (this) {
+            drainStacks();
+            remaining = List.copyOf(pending);
+            pending.clear();
+        }
+        remaining.forEach(call -> call.abort(when, "it waited"));
+    }
+
+    /** Whether the call has ended. Also claims a call that its caller has cancelled, since nothing else does. */
+    private static boolean isDone(Call call) {
+        boolean done = call.isDone();
+        if (done) {
+            call.claim();
+        }
+        return done;
+    }
+
+    /** Returns whether a call was added since the last time. */
+    @GuardedBy("this")
+    private boolean drainStacks() {
+        boolean added = false;
+        for (int i = 0; i < STRIPES; i++) {
+            for (Call call = stackHeads.getAndSet(i, null); call != null; ) {
+                added = true;
+                if (!isDone(call)) {
+                    pending.add(call);
+                }
+                Call older = call.previousInStack;
+                call.previousInStack = null;
+                call = older;
+            }
+        }
+        return added;
+    }
+}

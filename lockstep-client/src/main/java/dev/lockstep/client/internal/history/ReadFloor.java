@@ -1,0 +1,315 @@
+package dev.lockstep.client.internal.history;
+
+import dev.lockstep.topology.Position;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The lowest replication position (replication ID and offset) that one session may read from in one shard. Every reply raises it, which
+ * gives read-your-writes and monotonic reads on replicas. Thread-safe.
+ *
+ * <p>A reply from the primary is recorded as a {@link PositionMark}, whose position the next INFO resolves. After a failover, a position
+ * outside the new {@link Lineage} (the primary's replication ID and its ancestors) is reported as a rollback.
+ *
+ * <p>The floor shared by the client's default views has a cell for each hash bucket of keys, so that a write to one key does not delay
+ * reads of all others. A {@code Session} is created per request, and has only the cell for all keys.
+ */
+public final class ReadFloor implements CacheValidity.SessionProgress {
+    /* A cell never decreases. The last cell applies to all keys, and is raised by scripts and commands such as FLUSHDB.
+     *
+     * Positions of an old lineage cannot be compared with those of a new one. So after a failover, rebase() visits all cells and reports
+     * what was lost. raise() does the same for its own cell, before and after replacing it. */
+
+    private static final Cell EMPTY_CELL = new Cell(null, null);
+
+    /**
+     * The floor of one key bucket.
+     *
+     * @param primaryMark the latest mark seen on the primary
+     * @param replicaPosition the highest position seen on a replica
+     */
+    record Cell(
+            @Nullable PositionMark primaryMark, @Nullable Position replicaPosition) {}
+
+    /**
+     * A pending validation of a session token (positions imported from another session) against the primary. It costs an INFO, so it is
+     * deferred until the session uses the shard.
+     *
+     * @param importedAtNanos when the session imported the token
+     * @param requiresCurrent whether reads require the primary's position as of that time
+     * @param claimed the token's position, which may be forged and so beyond the primary's
+     * @param pendingMark the mark whose resolution completes the check; null until the check starts
+     */
+    private record TokenCheck(
+            long importedAtNanos,
+            boolean requiresCurrent,
+            @Nullable Position claimed,
+            @Nullable PositionMark pendingMark) {}
+
+    /** All floors of the same session. */
+    final SessionFloors owner;
+
+    private final ShardHistory shard;
+    /** The index of the cell for all keys. */
+    private final int allKeysIndex;
+
+    private final AtomicReferenceArray<Cell> cells;
+    private final AtomicReference<@Nullable TokenCheck> tokenCheck = new AtomicReference<>();
+    private volatile boolean rolledBack;
+
+    ReadFloor(SessionFloors owner, ShardHistory shard) {
+        this.owner = owner;
+        this.shard = shard;
+        this.allKeysIndex = owner.isShared() ? KeyBuckets.COUNT : 0;
+        this.cells = new AtomicReferenceArray<>(allKeysIndex + 1);
+        for (int i = 0; i <= allKeysIndex; i++) {
+            cells.setRelease(i, EMPTY_CELL);
+        }
+    }
+
+    /** Notes that the session has seen the primary at this mark. */
+    public void raise(KeyBuckets keys, PositionMark mark) {
+        for (int index : keys.indexes) {
+            raise(Math.min(index, allKeysIndex), mark);
+        }
+    }
+
+    /** Notes that the session has seen a replica at this position. */
+    public void raise(KeyBuckets keys, Position position) {
+        for (int index : keys.indexes) {
+            raise(Math.min(index, allKeysIndex), position);
+        }
+    }
+
+    private void raise(int bucket, PositionMark mark) {
+        Cell old = rebase(bucket);
+        while (old.primaryMark() != mark && (old.primaryMark() == null || mark.isAfter(old.primaryMark()))) {
+            Cell raised = old.replicaPosition() == null ? mark.sharedCell : new Cell(mark, old.replicaPosition());
+            if (cells.compareAndSet(bucket, old, raised)) {
+                rebase(bucket);
+                return;
+            }
+            old = rebase(bucket);
+        }
+    }
+
+    private void raise(int bucket, Position position) {
+        Cell old = rebase(bucket);
+        while (old.replicaPosition() == null || !shard.reaches(old.replicaPosition(), position)) {
+            if (cells.compareAndSet(bucket, old, new Cell(old.primaryMark(), position))) {
+                rebase(bucket);
+                return;
+            }
+            old = rebase(bucket);
+        }
+    }
+
+    /** Records that an imported token's position, or its lack of one, must be validated by {@link #checkToken}. */
+    public void deferTokenCheck(boolean requiresCurrent, long nowNanos) {
+        tokenCheck.updateAndGet(before -> new TokenCheck(
+                nowNanos,
+                requiresCurrent || (before != null && requiresCurrent(before)),
+                cells.get(allKeysIndex).replicaPosition(),
+                null));
+    }
+
+    /** A position outside the lineage may come from a primary that this client does not know yet. */
+    private boolean requiresCurrent(TokenCheck check) {
+        Lineage lineage = shard.lineageForReads();
+        return check.requiresCurrent
+                || (check.claimed != null && (lineage == null || !lineage.contains(check.claimed)));
+    }
+
+    public boolean hasUncheckedToken() {
+        TokenCheck check = tokenCheck.get();
+        return check != null && check.pendingMark == null;
+    }
+
+    /**
+     * Starts the deferred token validation, if one is needed.
+     *
+     * @param currentPosition supplies a mark that covers everything that the primary has executed
+     * @return the mark that the check waits for; null if this call started no check
+     */
+    public @Nullable PositionMark checkToken(Supplier<PositionMark> currentPosition) {
+        TokenCheck deferred = tokenCheck.get();
+        if (deferred == null || deferred.pendingMark != null) {
+            return null;
+        }
+        if (!requiresCurrent(deferred)
+                && (deferred.claimed == null || shard.samples().hasReached(deferred.claimed, shard.lineage()))) {
+            tokenCheck.compareAndSet(deferred, null);
+            return null;
+        }
+        PositionMark mark = currentPosition.get();
+        TokenCheck running = new TokenCheck(deferred.importedAtNanos, deferred.requiresCurrent, deferred.claimed, mark);
+        if (!tokenCheck.compareAndSet(deferred, running)) {
+            return null;
+        }
+        mark.whenResolved(() -> {
+            Position position = mark.position();
+            if (position != null && running.claimed != null) {
+                capClaimedPosition(running.claimed, position);
+            }
+            if (position != null && requiresCurrent(running)) {
+                raise(allKeysIndex, mark);
+            }
+            tokenCheck.compareAndSet(running, position == null ? deferred : null);
+        });
+        return mark;
+    }
+
+    /** No true position is beyond the primary's, so a forged token can require no more than that. */
+    private void capClaimedPosition(Position claimed, Position primaryPosition) {
+        Lineage lineage = shard.lineage();
+        if (lineage != null && !lineage.reaches(primaryPosition, claimed)) {
+            cells.updateAndGet(
+                    allKeysIndex,
+                    cell -> claimed.equals(cell.replicaPosition())
+                            ? new Cell(cell.primaryMark(), primaryPosition)
+                            : cell);
+        }
+    }
+
+    /** Whether the primary has answered the session. */
+    public boolean hasUsedPrimary() {
+        return cells.get(allKeysIndex).primaryMark() != null;
+    }
+
+    /** Reports a rollback of data whose position is unknown. */
+    public void reportRollback() {
+        if (shard.lacksReplicationInfo()) {
+            return;
+        }
+        Lineage lineage = shard.lineage();
+        if (lineage != null) {
+            raise(allKeysIndex, lineage.start());
+        }
+        notifyRollback(null, lineage == null ? "" : lineage.history());
+    }
+
+    /** Makes the next read with {@code OnRollback.FAIL} fail, without a report to the listeners. */
+    public void flagRollback() {
+        rolledBack = true;
+    }
+
+    private void notifyRollback(@Nullable Position seen, String history) {
+        rolledBack = true;
+        owner.listener.onRollback(shard.name(), seen, history);
+    }
+
+    /** A mark whose position must be known before a replica may answer a read of the keys; null if there is none. */
+    @Nullable
+    public PositionMark unresolvedMark(KeyBuckets keys) {
+        TokenCheck check = tokenCheck.get(); // first, since a check raises the cell before it ends
+        if (check != null && requiresCurrent(check)) {
+            return check.pendingMark == null ? PositionMark.UNKNOWN : check.pendingMark;
+        }
+        for (int i = cellCount(keys) - 1; i >= 0; i--) {
+            PositionMark mark = cell(keys, i).primaryMark();
+            if (mark != null && mark.position() == null) {
+                return mark;
+            }
+        }
+        return null;
+    }
+
+    /** The furthest known position that a replica must have reached for a read of the keys; null if any position will do. */
+    @Nullable
+    public Position requiredPosition(KeyBuckets keys) {
+        Position highest = null;
+        for (int i = cellCount(keys) - 1; i >= 0; i--) {
+            Cell cell = cell(keys, i);
+            PositionMark mark = cell.primaryMark();
+            highest = shard.max(highest, mark == null ? null : mark.position());
+            highest = shard.max(highest, cell.replicaPosition());
+        }
+        return highest;
+    }
+
+    @Override
+    public boolean isCoveredBy(TrackingPeriod.Report report, KeyBuckets keys) {
+        Position position = report.position();
+        Lineage lineage = report.lineage();
+        TokenCheck check = tokenCheck.get();
+        if (check != null && requiresCurrent(check) && report.requestedAtNanos() - check.importedAtNanos <= 0) {
+            return false;
+        }
+        for (int i = cellCount(keys) - 1; i >= 0; i--) {
+            Cell cell = cell(keys, i);
+            PositionMark mark = cell.primaryMark();
+            if (position == null || lineage == null) {
+                if (mark != null && !mark.wasReportedBefore(report.requestedAtNanos())) {
+                    return false;
+                }
+                continue;
+            }
+            Position onPrimary = mark == null ? null : mark.position();
+            Position onReplica = cell.replicaPosition();
+            if ((mark != null && (onPrimary == null || !lineage.reaches(position, onPrimary)))
+                    || (mark != null && !report.offsetAdvances() && !mark.wasReportedBefore(report.requestedAtNanos()))
+                    || (onReplica != null && !lineage.reaches(position, onReplica))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** A read depends on the cells of its keys, and on the cell for all keys. */
+    private int cellCount(KeyBuckets keys) {
+        return 1 + (allKeysIndex == 0 || keys.isAll() ? allKeysIndex : keys.indexes.length);
+    }
+
+    private Cell cell(KeyBuckets keys, int ordinal) {
+        if (ordinal == 0) {
+            return cells.get(allKeysIndex);
+        }
+        return cells.get(keys.isAll() ? ordinal - 1 : keys.indexes[ordinal - 1]);
+    }
+
+    /** Reports every position that the current lineage has lost, and resets it to the lineage's start. */
+    public void rebase() {
+        for (int i = 0; i <= allKeysIndex; i++) {
+            rebase(i);
+        }
+    }
+
+    /** Returns the cell as it is afterwards. */
+    private Cell rebase(int bucket) {
+        Cell cell = cells.get(bucket); // first, or a cell of a newer lineage would look lost
+        Lineage lineage = shard.lineage();
+        if (lineage == null) {
+            return cell;
+        }
+        PositionMark mark = cell.primaryMark();
+        // A former primary's marks are resolved before the lineage changes, so an unresolved mark is the new
+        // primary's.
+        boolean primaryLost = mark != null && mark.isResolved() && isLost(mark.position(), lineage);
+        boolean replicaLost = cell.replicaPosition() != null && isLost(cell.replicaPosition(), lineage);
+        if (!primaryLost && !replicaLost) {
+            return cell;
+        }
+        // The lost position also stood for earlier writes that have survived, and a replica may still lack those.
+        Position floor = replicaLost ? lineage.start() : shard.max(cell.replicaPosition(), lineage.start());
+        Cell rebased = new Cell(primaryLost ? null : mark, floor);
+        if (lineage.equals(shard.lineage()) && cells.compareAndSet(bucket, cell, rebased)) {
+            notifyRollback(primaryLost && mark != null ? mark.position() : cell.replicaPosition(), lineage.history());
+        }
+        return rebase(bucket);
+    }
+
+    private static boolean isLost(@Nullable Position seen, Lineage lineage) {
+        return seen == null || !lineage.contains(seen);
+    }
+
+    /** Whether there was a rollback since the last call of this method. */
+    public boolean getAndClearRollback() {
+        if (!rolledBack) {
+            return false;
+        }
+        rolledBack = false;
+        return true;
+    }
+}

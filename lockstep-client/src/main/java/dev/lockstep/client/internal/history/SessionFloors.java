@@ -1,0 +1,125 @@
+package dev.lockstep.client.internal.history;
+
+import dev.lockstep.client.internal.command.CommandTraits;
+import dev.lockstep.client.internal.command.EncodedRequest;
+import dev.lockstep.topology.Position;
+import io.lettuce.core.protocol.RedisCommand;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One session's {@link ReadFloor} for each shard: the lowest replication position that it may read from, given what it has read and
+ * written. The client's default views share one instance. Thread-safe.
+ */
+public final class SessionFloors {
+
+    /** Notified when a failover has lost data that the session had seen. */
+    public interface RollbackListener {
+        /**
+         * @param seen the lost position; null if it never became known
+         * @param history the current primary's replication ID
+         */
+        void onRollback(String shard, @Nullable Position seen, String history);
+    }
+
+    public final PendingWrites pendingWrites = new PendingWrites();
+
+    final RollbackListener listener;
+    private final @Nullable SessionFloors joined;
+    private final boolean shared;
+    private final Map<ShardHistory, ReadFloor> byShard = new ConcurrentHashMap<>();
+    private volatile boolean written;
+    private volatile boolean tracksPositions;
+
+    /** Creates the floors that the client's default views share. */
+    public static SessionFloors shared(RollbackListener listener) {
+        return new SessionFloors(listener, null, true);
+    }
+
+    /** @param joined other floors, which this session's writes also raise and its reads also respect; null for none */
+    public static SessionFloors ofSession(RollbackListener listener, @Nullable SessionFloors joined) {
+        SessionFloors session = new SessionFloors(listener, joined, false);
+        session.tracksPositions = true; // its token may be asked for at any time
+        return session;
+    }
+
+    private SessionFloors(RollbackListener listener, @Nullable SessionFloors joined, boolean shared) {
+        this.listener = listener;
+        this.joined = joined;
+        this.shared = shared;
+    }
+
+    /**
+     * From now on, the position of every reply is fetched promptly. Until then a read on the primary costs no extra INFO, since only
+     * replica reads, session tokens and rollback reports need positions.
+     */
+    public void enablePositionTracking() {
+        if (!tracksPositions) {
+            tracksPositions = true;
+        }
+        if (joined != null) {
+            joined.enablePositionTracking();
+        }
+    }
+
+    public boolean tracksPositions() {
+        return tracksPositions;
+    }
+
+    boolean isShared() {
+        return shared;
+    }
+
+    /** Returns the hash buckets of the command's keys. Parsing several keys pays off only once positions are tracked. */
+    public KeyBuckets bucketsOf(RedisCommand<?, ?, ?> command, CommandTraits traits, EncodedRequest request) {
+        if (traits.singleKey()) {
+            return KeyBuckets.ofFirstKey(request);
+        }
+        return tracksPositions ? KeyBuckets.of(command, request) : KeyBuckets.ALL;
+    }
+
+    public ReadFloor forShard(ShardHistory shard) {
+        ReadFloor floor = byShard.get(shard);
+        return floor != null
+                ? floor
+                : byShard.computeIfAbsent(shard, history -> history.register(new ReadFloor(this, history)));
+    }
+
+    /** Null if the session has not used the shard. Unlike {@link #forShard}, this registers nothing there. */
+    public @Nullable ReadFloor find(ShardHistory shard) {
+        return byShard.get(shard);
+    }
+
+    /** Records a write. {@code mark} resolves to its position, and is null if the server is no longer the primary. */
+    public void recordWrite(KeyBuckets keys, @Nullable PositionMark mark, ShardHistory shard) {
+        if (!written) { // all callers share this field, and each write to it costs a fence
+            written = true;
+        }
+        if (joined != null && mark != null) {
+            joined.forShard(shard).raise(keys, mark);
+        }
+    }
+
+    public boolean hasWritten() {
+        return written;
+    }
+
+    /** A mark whose position must be known before a replica may answer a read of the keys; null if there is none. */
+    @Nullable
+    public PositionMark unresolvedMark(KeyBuckets keys, ShardHistory shard) {
+        PositionMark own = forShard(shard).unresolvedMark(keys);
+        return own != null || joined == null ? own : joined.forShard(shard).unresolvedMark(keys);
+    }
+
+    /** The position that a replica must have reached for a read of the keys; null if any will do. */
+    @Nullable
+    public Position requiredPosition(KeyBuckets keys, ShardHistory shard) {
+        Position own = forShard(shard).requiredPosition(keys);
+        return joined == null ? own : shard.max(own, joined.forShard(shard).requiredPosition(keys));
+    }
+
+    void removeShard(ShardHistory shard) {
+        byShard.remove(shard);
+    }
+}

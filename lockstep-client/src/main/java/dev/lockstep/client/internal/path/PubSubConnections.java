@@ -1,0 +1,347 @@
+package dev.lockstep.client.internal.path;
+
+import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.client.internal.link.ReachedServer;
+import dev.lockstep.client.internal.route.RoutingTable;
+import dev.lockstep.client.internal.route.ShardRoute;
+import dev.lockstep.client.internal.runtime.Scheduler;
+import dev.lockstep.client.lettuce.FollowingPubSub;
+import dev.lockstep.client.lettuce.PubSubClient;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.ErrorReplies;
+import dev.lockstep.topology.internal.PollBudget;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.ClientOptions.DisconnectedBehavior;
+import io.lettuce.core.RedisChannelHandler;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.codec.RedisCodec;
+import io.lettuce.core.protocol.DefaultEndpoint;
+import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
+import io.lettuce.core.resource.ClientResources;
+import io.netty.util.concurrent.FastThreadLocalThread;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Opens the client's Pub/Sub connections, and moves each to the current primary of its slot's shard, or of any one shard if it has no slot.
+ * Thread-safe.
+ *
+ * <p>Only these connections use Lettuce's automatic reconnect, since repeating a subscription is harmless.
+ */
+public final class PubSubConnections {
+
+    private static final Logger log = LoggerFactory.getLogger(PubSubConnections.class);
+
+    private static final int ANY_SLOT = -1;
+
+    /** Counts timer ticks instead of seconds, so that a JVM pause is not mistaken for an unresponsive server. */
+    private static final int TICKS_PER_PING = 2;
+
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    /** A lost connection tries to reconnect at least this often, even if the topology has no server. */
+    private static final long MAX_RECONNECT_WAIT_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    private static final int MAX_WRONG_SERVER_RETRIES = 20;
+
+    private volatile Deployment deployment;
+    private final Scheduler scheduler;
+    private final PubSubClient client;
+    private final RoutingTable routes;
+
+    /**
+     * Keeps new connections on one shard. A listener that restarts on another node could get a message twice, since the cluster bus reaches
+     * that node later.
+     */
+    private final AtomicInteger preferredShard;
+
+    private final List<Entry> entries = new CopyOnWriteArrayList<>();
+
+    /** One connection, and the shard that it follows. */
+    private static final class Entry {
+
+        final int slot;
+        /** Lettuce reads the URI at each reconnect, so changing its host moves the connection. */
+        final RedisURI uri;
+
+        final FollowingPubSub<?, ?> connection;
+        final PubSubServerCheck serverCheck;
+        volatile ShardRoute shard;
+        volatile @Nullable KeyspaceNotifications<?, ?> notifications;
+
+        // Confined to the timer thread.
+        private @Nullable Future<String> ping;
+        private int ticksSincePing;
+
+        Entry(int slot, RedisURI uri, FollowingPubSub<?, ?> connection, ShardRoute shard) {
+            this.slot = slot;
+            this.uri = uri;
+            this.connection = connection;
+            this.shard = shard;
+            this.serverCheck =
+                    new PubSubServerCheck(() -> this.shard, () -> endpoint(this).disconnect());
+        }
+
+        /** Sends a PING if one is due. False if the last one got no reply, although the server answers the topology's probes. */
+        boolean checkAlive() {
+            Future<String> last = ping;
+            if (last != null && ++ticksSincePing < TICKS_PER_PING) {
+                return true;
+            }
+            boolean pingUnanswered = last != null && !last.isDone();
+            if (pingUnanswered && shard.context.isReachable(address())) {
+                ping = null;
+                return false;
+            }
+            if (!pingUnanswered && connection.isOpen()) {
+                ticksSincePing = 0;
+                ping = connection.ping();
+            }
+            return true;
+        }
+
+        NodeAddress address() {
+            return new NodeAddress(uri.getHost(), uri.getPort());
+        }
+    }
+
+    public PubSubConnections(
+            Deployment deployment, ClientResources resources, Scheduler scheduler, RoutingTable routes) {
+        this.deployment = deployment;
+        this.scheduler = scheduler;
+        this.routes = routes;
+        this.preferredShard = new AtomicInteger(Long.hashCode(scheduler.nowNanos())); // spreads the processes
+
+        this.client = new PubSubClient(resources, options(deployment));
+        client.allowSlowHandshakes(deployment);
+        client.dialAfter(this::whenReadyToReconnect);
+        routes.onNewPrimary = this::followPrimary;
+    }
+
+    private static ClientOptions options(Deployment deployment) {
+        return deployment
+                .clientOptions()
+                .mutate()
+                .autoReconnect(true)
+                // This makes a subscription wait while Lettuce reconnects.
+                .disconnectedBehavior(DisconnectedBehavior.ACCEPT_COMMANDS)
+                .build();
+    }
+
+    /** Applies the connection settings detected for the endpoint. */
+    public void reconfigure(Deployment detected) {
+        deployment = detected;
+        client.setOptions(options(detected));
+    }
+
+    /** Delays a reconnect while the shard has no primary, so that only the topology watcher tries to connect. */
+    @SuppressWarnings("ReferenceEquality") // each connection has its own URI
+    private CompletableFuture<?> whenReadyToReconnect(RedisURI uri) {
+        for (Entry entry : entries) {
+            if (entry.uri == uri) {
+                return whenTrue(
+                        () -> entry.shard.primary.serverId() != null || isClosed(entry), MAX_RECONNECT_WAIT_NANOS);
+            }
+        }
+        return CompletableFuture.completedFuture(null);
+    }
+
+    /** A future that is done when the condition holds, or the time is up. */
+    private CompletableFuture<?> whenTrue(BooleanSupplier condition, long timeoutNanos) {
+        CompletableFuture<@Nullable Void> done = new CompletableFuture<>();
+        poll(condition, scheduler.nowNanos() + timeoutNanos, done);
+        return done;
+    }
+
+    private void poll(BooleanSupplier condition, long deadlineNanos, CompletableFuture<@Nullable Void> done) {
+        if (condition.getAsBoolean() || scheduler.nowNanos() - deadlineNanos >= 0) {
+            done.complete(null);
+        } else {
+            scheduler.schedule(POLL_NANOS, () -> poll(condition, deadlineNanos, done));
+        }
+    }
+
+    /** Identifies the server behind a new socket by INFO, unless the endpoint is a proxy that supports no handshake. */
+    private CompletableFuture<ReachedServer> identifyServer(FollowingPubSub<?, ?> connection, RedisURI uri) {
+        NodeAddress address = new NodeAddress(uri.getHost(), uri.getPort());
+        if (!deployment.isGreeted()) {
+            return CompletableFuture.completedFuture(ReachedServer.of(address, null, null));
+        }
+        return ErrorReplies.nullIfUnsupported(connection.info("server"))
+                .thenCombine(
+                        ErrorReplies.nullIfUnsupported(connection.info("replication")),
+                        (server, replication) -> ReachedServer.of(address, server, replication));
+    }
+
+    /**
+     * Connects to the current primary, so that no reconnect loses the first messages. If that takes too long, the connection is moved
+     * later.
+     */
+    private <K, V> FollowingPubSub<K, V> connect(RedisCodec<K, V> codec, int slot, RedisURI uri, ShardRoute shard) {
+        long timeoutNanos = deployment.connectTimeout().toNanos();
+        scheduler.await(whenTrue(() -> shard.primary.serverId() != null, timeoutNanos), timeoutNanos);
+        for (int retries = 0; ; retries++) {
+            FollowingPubSub<K, V> connection = client.connect(codec, uri);
+            CompletableFuture<ReachedServer> reachedServer = identifyServer(connection, uri);
+            scheduler.await(reachedServer, timeoutNanos);
+            boolean wrongServer = reachedServer.isDone()
+                    && !reachedServer.isCompletedExceptionally()
+                    && shard.primary.serverId() != null
+                    && shard.primary.verifyServer(reachedServer.join()) == null;
+            if (!wrongServer || retries == MAX_WRONG_SERVER_RETRIES) {
+                installClusterHooks(register(slot, uri, connection, shard, reachedServer), connection, codec);
+                return connection;
+            }
+            scheduler.schedule(PollBudget.MISMATCH_LINGER_NANOS, () -> {
+                CompletableFuture<Void> unused = connection.closeAsync();
+            });
+        }
+    }
+
+    /** Opens a connection for all channels except shard channels. */
+    public <K, V> StatefulRedisPubSubConnection<K, V> open(RedisCodec<K, V> codec) {
+        return open(codec, ANY_SLOT);
+    }
+
+    /** Opens a connection for the shard channels of one slot. */
+    public <K, V> StatefulRedisPubSubConnection<K, V> open(RedisCodec<K, V> codec, int slot) {
+        ShardRoute shard = routes.isClosed()
+                ? null
+                : slot == ANY_SLOT ? routes.anyShard(preferredShard.get()) : routes.owner(slot);
+        NodeAddress address = shard == null ? null : shard.primary.target();
+        if (shard == null || address == null) {
+            throw new NoPrimaryException("No connection for messages was opened: "
+                    + (routes.isClosed() ? "this Lockstep is closed" : "there is no primary"));
+        }
+        try {
+            return connect(codec, slot, deployment.dataNode(address), shard);
+        } catch (RedisException e) {
+            preferredShard.incrementAndGet();
+            throw new NoPrimaryException(
+                    "No connection for messages was opened to the primary " + address + ": " + e.getMessage());
+        }
+    }
+
+    /** Handles migrated shard channels, and keyspace notifications from other shards. */
+    private <K, V> void installClusterHooks(Entry entry, FollowingPubSub<K, V> connection, RedisCodec<K, V> codec) {
+        connection.onLossOfShardChannels(
+                () -> entry.shard.requestPrimaryProbe("it ended the subscription of a shard channel"));
+        if (entry.slot == ANY_SLOT && routes.isCluster()) {
+            KeyspaceNotifications<K, V> notifications =
+                    new KeyspaceNotifications<>(connection, other -> open(codec, other));
+            entry.notifications = notifications;
+            connection.onKeyEvents(() -> {
+                CompletableFuture<Void> synced = notifications.syncSubscriptions(routes.shards(), entry.shard);
+                if (!(Thread.currentThread() instanceof FastThreadLocalThread)) { // an event loop must not wait
+                    synced.orTimeout(deployment.timeout().toMillis(), TimeUnit.MILLISECONDS)
+                            .exceptionally(e -> null) // the next tick tries again
+                            .join();
+                }
+            });
+        }
+    }
+
+    private <K, V> CompletableFuture<FollowingPubSub<K, V>> open(RedisCodec<K, V> codec, ShardRoute shard) {
+        NodeAddress address = shard.primary.target();
+        if (address == null) {
+            return CompletableFuture.failedFuture(new NoPrimaryException("shard " + shard.name() + " has no primary"));
+        }
+        RedisURI uri = deployment.dataNode(address);
+        return client.connectAsync(codec, uri).thenApply(connection -> {
+            register(ANY_SLOT, uri, connection, shard, identifyServer(connection, uri));
+            return connection;
+        });
+    }
+
+    private Entry register(
+            int slot,
+            RedisURI uri,
+            FollowingPubSub<?, ?> connection,
+            ShardRoute shard,
+            CompletableFuture<ReachedServer> reachedServer) {
+        entries.removeIf(entry -> !entry.connection.isOpen() && isClosed(entry));
+        Entry entry = new Entry(slot, uri, connection, shard);
+        entries.add(entry);
+        reachedServer.thenAccept(entry.serverCheck::onServerIdentified);
+        connection.onReconnect(() -> {
+            entry.serverCheck.onConnected();
+            identifyServer(connection, uri).thenAccept(entry.serverCheck::onServerIdentified);
+        });
+        followPrimary(entry); // the primary may have changed during the connect
+        return entry;
+    }
+
+    /** Moves each connection to its current primary, after the topology or a primary connection has changed. */
+    public void followPrimary() {
+        entries.forEach(this::followPrimary);
+    }
+
+    private void followPrimary(Entry entry) {
+        List<ShardRoute> shards = routes.shards();
+        ShardRoute owner = entry.slot == ANY_SLOT ? entry.shard : routes.topologyOwner(entry.slot);
+        if (owner == null) {
+            return; // the slot has no owner now
+        }
+        ShardRoute shard = shards.contains(owner) ? owner : shards.get(0);
+        NodeAddress address = shard.primary.target();
+        entry.shard = shard;
+        if (address != null && !isAt(entry.uri, address)) {
+            // Lettuce reconnects to the new address, and subscribes again.
+            entry.uri.setHost(address.host());
+            entry.uri.setPort(address.port());
+            entry.serverCheck.onPrimaryAddressChanged(address);
+        } else if (!isClosed(entry)) {
+            entry.serverCheck.verify();
+        }
+    }
+
+    /**
+     * Reconnects the connections that have gone silent. A connection that only listens does not notice that a firewall or a load
+     * balancer has dropped it. One thread must call this method once a second.
+     */
+    public void tick() {
+        for (Entry entry : entries) {
+            try {
+                KeyspaceNotifications<?, ?> notifications = entry.notifications;
+                if (notifications != null) {
+                    notifications.syncSubscriptions(routes.shards(), entry.shard);
+                }
+                if (!isClosed(entry) && !entry.checkAlive()) {
+                    log.info("The connection for messages to {} has gone silent; reconnecting", entry.address());
+                    endpoint(entry).disconnect();
+                }
+            } catch (RuntimeException e) { // the connection may be closing; the others still need their check
+                log.debug("A connection for messages could not be checked", e);
+            }
+        }
+    }
+
+    public boolean isEmpty() {
+        return entries.stream().allMatch(PubSubConnections::isClosed);
+    }
+
+    private static boolean isAt(RedisURI uri, NodeAddress node) {
+        return uri.getHost().equals(node.host()) && uri.getPort() == node.port();
+    }
+
+    private static boolean isClosed(Entry entry) {
+        return ((RedisChannelHandler<?, ?>) entry.connection).isClosed();
+    }
+
+    private static DefaultEndpoint endpoint(Entry entry) {
+        return (DefaultEndpoint) ((RedisChannelHandler<?, ?>) entry.connection).getChannelWriter();
+    }
+
+    public void close() {
+        client.close();
+    }
+}

@@ -1,0 +1,58 @@
+package dev.lockstep.client.internal.route;
+
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.command.InternalCommands;
+import dev.lockstep.client.internal.link.Attempt;
+import dev.lockstep.client.internal.link.NodeLink;
+import io.lettuce.core.protocol.CommandType;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** The scripts that this client has loaded most recently. New primaries need them, as SCRIPT LOAD is not replicated. Thread-safe. */
+final class LoadedScripts {
+
+    private static final int MAX_SCRIPTS = 1024;
+    private final Map<String, String> bodyBySha = new LinkedHashMap<>(16, 0.75f, true) {
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<String, String> eldest) {
+            return size() > MAX_SCRIPTS;
+        }
+    };
+
+    /** Remembers the script of a SCRIPT LOAD, and ignores other SCRIPT commands. */
+    void recordIfLoad(Call call) {
+        List<String> arguments = call.request.argumentStrings();
+        if (arguments.size() != 2 || !arguments.get(0).equalsIgnoreCase("LOAD")) {
+            return;
+        }
+        String body = arguments.get(1);
+        String sha = sha1(body.getBytes(StandardCharsets.ISO_8859_1));
+        synchronized (this) {
+            bodyBySha.put(sha, body);
+        }
+    }
+
+    /** Loads all scripts into a new primary, before any call reaches it. */
+    void loadInto(NodeLink link) {
+        List<String> bodies;
+        synchronized (this) {
+            bodies = List.copyOf(bodyBySha.values());
+        }
+        for (String body : bodies) {
+            link.send(InternalCommands.text(CommandType.SCRIPT, "LOAD", body), Attempt.IGNORE_REPLY);
+        }
+    }
+
+    private static String sha1(byte[] body) {
+        try {
+            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(body));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("Every Java has SHA-1", e);
+        }
+    }
+}

@@ -1,0 +1,65 @@
+package dev.lockstep.client.internal.route;
+
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.lettuce.Recording;
+import io.lettuce.core.ScanCursor;
+import io.lettuce.core.output.CommandOutput;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Remembers which server process each cursor of SCAN, HSCAN, SSCAN and ZSCAN belongs to. Thread-safe.
+ *
+ * <p>A cursor is a place in the hash table of one process. Another process has another hash seed, and would silently skip keys.
+ */
+final class ScanCursors {
+
+    private static final int MAX_CURSORS = 4096;
+
+    private final Map<String, String> serverIdByCursor = new LinkedHashMap<>() {
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<String, String> eldest) {
+            return size() > MAX_CURSORS;
+        }
+    };
+
+    /** Binds the call to the process that gave its cursor. {@code shard} distinguishes the SCAN cursors of different shards. */
+    void bindToServer(Call call, String shard) {
+        List<String> arguments = call.request.argumentStrings();
+        boolean keyed = !call.name().equals("SCAN");
+        String key = keyed && !arguments.isEmpty() ? arguments.get(0) : shard;
+        String cursor = arguments.size() > (keyed ? 1 : 0) ? arguments.get(keyed ? 1 : 0) : "0";
+        if (!cursor.equals("0") && call.scanServerId == null) {
+            call.scanServerId = serverIdOf(call.name() + '\n' + key + '\n' + cursor);
+        }
+        call.scanId = call.name() + '\n' + key + '\n';
+    }
+
+    private synchronized @Nullable String serverIdOf(String cursorKey) {
+        return serverIdByCursor.get(cursorKey);
+    }
+
+    /** Remembers the process that gave the cursor in the call's reply. */
+    void recordCursor(Call call, String serverId) {
+        String cursor = cursorOf(call.command.getOutput());
+        if (!cursor.equals("0")) {
+            synchronized (this) {
+                serverIdByCursor.put(call.scanId + cursor, serverId);
+            }
+        }
+    }
+
+    private static String cursorOf(CommandOutput<?, ?, ?> output) {
+        if (output instanceof Recording reply && !reply.strings().isEmpty()) {
+            ByteBuffer first = reply.strings().get(0);
+            return first == null
+                    ? "0"
+                    : StandardCharsets.US_ASCII.decode(first.duplicate()).toString();
+        }
+        return output.get() instanceof ScanCursor cursor && !cursor.isFinished() ? cursor.getCursor() : "0";
+    }
+}

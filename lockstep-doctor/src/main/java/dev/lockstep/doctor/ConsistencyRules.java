@@ -1,0 +1,301 @@
+package dev.lockstep.doctor;
+
+import static dev.lockstep.doctor.Query.FUNCTIONS;
+import static dev.lockstep.doctor.Query.INFO;
+import static dev.lockstep.doctor.Query.SETTINGS;
+import static dev.lockstep.doctor.Query.USERS;
+
+import dev.lockstep.doctor.Rule.Reporter;
+import dev.lockstep.topology.Equipment;
+import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Trials;
+import dev.lockstep.topology.Trials.Fix;
+import dev.lockstep.topology.internal.Keyspace;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Health check rules on whether the servers match in their keys, and in what is not replicated (users, modules, settings), so that a
+ * failover changes nothing for applications. Each rule reads the collected server replies, and reports findings as (location, observation,
+ * impact, fix). Commands in a fix are only printed.
+ */
+final class ConsistencyRules {
+
+    /** A setting that a server takes only when it starts. */
+    private static final String STARTUP_ONLY_SETTING = "databases";
+
+    /** A smaller difference may be normal churn between two replies. */
+    private static final long MIN_MISSING_KEYS = 100;
+
+    static final List<Rule> ALL = List.of(
+            Rule.ofConfig("replica-lacks-keys", Set.of(INFO), ConsistencyRules::replicaLacksKeys),
+            Rule.ofConfig("passwords-differ", Set.of(SETTINGS), ConsistencyRules::passwords),
+            Rule.ofConfig("users-differ", Set.of(INFO, USERS), ConsistencyRules::users),
+            Rule.ofConfig("modules-differ", Set.of(INFO), ConsistencyRules::modules),
+            Rule.ofConfig("functions-differ", Set.of(INFO, FUNCTIONS), ConsistencyRules::functions),
+            Rule.ofConfig("memory-differs", Set.of(SETTINGS), ConsistencyRules::memory),
+            Rule.ofConfig("settings-differ", Set.of(SETTINGS), ConsistencyRules::settings));
+
+    private ConsistencyRules() {}
+
+    /** Each node may be the next primary, and must then accept the logins of all others. */
+    private static void passwords(ObservedFacts facts, Reporter reporter) {
+        for (ShardServers shard : facts.shards()) {
+            Trials.Logins logins = facts.trials().logins().getOrDefault(shard.name(), Trials.Logins.FINE);
+            FixText fix = loginFix(shard, logins.fixes());
+            shard.all()
+                    .filter(successor -> logins.refusals().containsKey(successor.address()))
+                    .forEach(successor -> reporter.error(
+                            successor.where(),
+                            "not all servers can log in at " + successor.where() + ": "
+                                    + String.join("; ", logins.refusals().getOrDefault(successor.address(), List.of())),
+                            "While it is the primary, these cannot connect to it, and hold old data for good",
+                            fix));
+        }
+    }
+
+    private static FixText loginFix(ShardServers shard, List<Fix> fixes) {
+        List<String> withQuotes = shard.all()
+                .limit(1)
+                .flatMap(primary -> primary.usersAndModules().usersWithQuotes().stream())
+                .toList();
+        FixText cure = new FixText();
+        if (fixes.stream().anyMatch(fix -> fix.kind() == Fix.Kind.USERS)) {
+            cure.add("After this, every user that can log in at the primary can log in at its replicas:");
+        }
+        for (Fix fix : fixes) {
+            shard.all()
+                    .filter(server -> server.address().equals(fix.node()))
+                    .forEach(server -> cure.add(
+                            switch (fix.kind()) {
+                                case USERS -> server.withUserPersistStep(fix.line(), withQuotes);
+                                case SETTING -> server.withPersistStep(fix.line());
+                                case BY_HAND -> FixText.of(fix.line());
+                            }));
+        }
+        // A failing login may be all that has protected a replica from a primary that restarted empty.
+        long primaryKeys = shard.all().findFirst().map(Server::keys).orElse(0L);
+        return shard.replicas().stream()
+                .filter(replica -> replica.info().is("master_link_status", "down")
+                        && (replica.keys() > 2 * primaryKeys || mayHaveMore(replica, shard.primary())))
+                .findFirst()
+                .map(holder -> new FixText()
+                        .addOptIn(
+                                "You must decide: " + holder.where() + " may have data that its primary lacks ("
+                                        + holder.keys() + " keys against " + primaryKeys
+                                        + "). To let it in, which replaces them by the primary's",
+                                cure))
+                .orElse(cure);
+    }
+
+    private static boolean mayHaveMore(Server replica, @Nullable Server primary) {
+        ReplicationInfo replicaInfo = replica.node().info();
+        ReplicationInfo primaryInfo = primary == null ? null : primary.node().info();
+        if (replicaInfo == null || primaryInfo == null) {
+            return replica.keys() != 0;
+        }
+        long sharedOffset = primaryInfo.offsetIn(replicaInfo.position().history());
+        return replica.keys() != 0 && replicaInfo.position().offset() > sharedOffset;
+    }
+
+    private static void eachReplica(ObservedFacts facts, BiConsumer<Server, Server> action) {
+        for (ShardServers shard : facts.shards()) {
+            Server primary = shard.primary();
+            if (primary != null) {
+                shard.replicas().forEach(replica -> action.accept(primary, replica));
+            }
+        }
+    }
+
+    /**
+     * Servers reply at different moments, and a bulk load or a flush may lie between them. So the replica must have reached the primary's
+     * offset of the earlier sample, and lack the keys in both samples.
+     */
+    private static void replicaLacksKeys(ObservedFacts facts, Reporter reporter) {
+        eachReplica(facts, (primary, replica) -> {
+            long expected = Math.min(primary.keys(), Server.keysIn(primary.earlierInfo()));
+            long replicaKeys = Math.max(replica.keys(), Server.keysIn(replica.earlierInfo()));
+            boolean inSync = primary.isPrimary()
+                    && follows(replica.earlierInfo(), primary.earlierInfo())
+                    && follows(replica.info(), primary.earlierInfo())
+                    && replica.info().number("master_repl_offset", -1)
+                            >= primary.earlierInfo().number("master_repl_offset", Long.MAX_VALUE);
+            // The counter alone proves nothing: it outlasts a full copy, and a former primary has one too.
+            long evictions = replica.info().number("evicted_keys", 0);
+            boolean evicted = evictions > 0
+                    && hasFewerKeys(replica.earlierInfo(), primary.earlierInfo())
+                    && hasFewerKeys(replica.info(), primary.info());
+            if (inSync && (evicted || (2 * replicaKeys < expected && expected - replicaKeys >= MIN_MISSING_KEYS))) {
+                reporter.warn(
+                        replica.where(),
+                        evicted
+                                ? "replica " + replica.where() + " has evicted " + evictions + " keys, and has only "
+                                        + replica.keys() + " of the " + primary.keys() + " keys of " + primary.where()
+                                : "replica " + replica.where() + " is in step by its offset, but has only "
+                                        + replica.keys() + " of the " + primary.keys() + " keys of " + primary.where(),
+                        "Replication does not bring them back. If it takes over, they are lost on all servers",
+                        "Have it take a full copy: while its primary runs, stop it, move its snapshot and its append-only files away,"
+                                + " and start it again");
+            }
+        });
+    }
+
+    /** Whether the replica lacks more keys than the difference in offsets can explain. */
+    private static boolean hasFewerKeys(Fields replica, Fields primary) {
+        long offsetGapBytes =
+                Math.abs(primary.number("master_repl_offset", 0) - replica.number("master_repl_offset", 0));
+        return Server.keysIn(primary) - Server.keysIn(replica) > Keyspace.maxKeysChangedBy(offsetGapBytes);
+    }
+
+    private static boolean follows(Fields replica, Fields primary) {
+        return replica.is("master_link_status", "up")
+                && replica.is("loading", "0")
+                && replica.is("master_replid", primary.text("master_replid"));
+    }
+
+    private static void users(ObservedFacts facts, Reporter reporter) {
+        eachReplica(facts, (primary, replica) -> {
+            List<String> lockedOut = primary.usersAndModules().usersLockedOutAt(replica.usersAndModules());
+            if (!lockedOut.isEmpty()) {
+                reporter.error(
+                        replica.where(),
+                        "replica " + replica.where() + " lacks a user or a password of " + primary.where() + ": "
+                                + String.join(", ", lockedOut),
+                        "Servers do not replicate users. When it becomes the primary, applications with that login are locked out",
+                        copyUsers(lockedOut, primary, replica));
+            }
+            List<String> differing = primary.usersAndModules().usersWithOtherRightsAt(replica.usersAndModules());
+            if (!differing.isEmpty()) {
+                reporter.warn(
+                        replica.where(),
+                        "replica " + replica.where() + " gives a user other permissions than " + primary.where()
+                                + " does: " + String.join(", ", differing),
+                        "When it becomes the primary, it may refuse calls that work now (NOPERM)",
+                        copyUsers(differing, primary, replica));
+            }
+        });
+    }
+
+    private static FixText copyUsers(List<String> users, Server primary, Server replica) {
+        FixText fix = new FixText()
+                .add("This adds the primary's passwords, and replaces the user's permissions with those at"
+                        + " the primary:");
+        users.forEach(user -> fix.add(replica.withUserPersistStep(
+                primary.usersAndModules().copyUser(primary.cli(), user, primary.address(), replica.address()),
+                primary.usersAndModules().usersWithQuotes().stream()
+                        .filter(user::equals)
+                        .toList())));
+        return fix;
+    }
+
+    private static void modules(ObservedFacts facts, Reporter reporter) {
+        eachReplica(facts, (primary, replica) -> {
+            List<String> missing = primary.usersAndModules().modulesMissingAt(replica.usersAndModules());
+            if (!missing.isEmpty()) {
+                reporter.warn(
+                        replica.where(),
+                        "replica " + replica.where() + " lacks modules of " + primary.where() + ": "
+                                + String.join(", ", missing),
+                        "It cannot copy their keys, and does not know their commands when it becomes the primary",
+                        "Install them on its machine, give it the loadmodule lines of the primary, and restart it");
+            }
+        });
+    }
+
+    /** Replicas get the functions of their primary, but the shards of a cluster tell each other nothing. */
+    private static void functions(ObservedFacts facts, Reporter reporter) {
+        List<Server> primaries = facts.shards().stream()
+                .flatMap(shard -> shard.all().limit(1))
+                .filter(Server::isPrimary)
+                .toList();
+        Map<String, Server> holders = new TreeMap<>();
+        primaries.forEach(primary -> primary.libraries().keySet().forEach(name -> holders.putIfAbsent(name, primary)));
+        String impact = "FCALL fails or gives other results for its keys, and for more keys after a resharding";
+        holders.forEach((name, holder) -> {
+            for (Server primary : primaries) {
+                String code = primary.libraries().get(name);
+                String copy = holder.cliCommand("FUNCTION LIST LIBRARYNAME " + RedisCli.quoted(name) + " WITHCODE")
+                        + " | sed '1,/^library_code$/d' | " + primary.cliCommand("-x FUNCTION LOAD");
+                if (code == null) {
+                    reporter.warn(
+                            primary.where(),
+                            "primary " + primary.where() + " lacks the function library " + name + " of "
+                                    + holder.where(),
+                            impact,
+                            copy);
+                } else if (!code.equals(holder.libraries().get(name))) {
+                    reporter.warn(
+                            primary.where(),
+                            "primary " + primary.where() + " has other code in the function library " + name + " than "
+                                    + holder.where(),
+                            impact,
+                            FixText.ofOptIn(
+                                    "You must decide which is newer. To lose this server's code", copy + " REPLACE"));
+                }
+            }
+        });
+    }
+
+    private static void memory(ObservedFacts facts, Reporter reporter) {
+        for (ShardServers shard : facts.shards()) {
+            shard.all()
+                    .max(Comparator.comparingLong(RecommendedSettings::maxMemoryBytes))
+                    .ifPresent(largest -> shard.all()
+                            .filter(server -> RecommendedSettings.maxMemoryBytes(server)
+                                    < RecommendedSettings.maxMemoryBytes(largest))
+                            .forEach(server -> reporter.warn(
+                                    server.where(),
+                                    server.where() + " may use less memory than " + largest.where()
+                                            + ": its maxmemory is "
+                                            + server.settings().text("maxmemory") + " bytes",
+                                    "As the primary it evicts keys or refuses writes that fit on the other one, so a failover changes what fits",
+                                    new RecommendedSettings(shard).maxMemoryFix())));
+        }
+    }
+
+    private static void settings(ObservedFacts facts, Reporter reporter) {
+        for (ShardServers shard : facts.shards()) {
+            RecommendedSettings targets = new RecommendedSettings(shard);
+            List<String> differing = new ArrayList<>();
+            FixText fix = new FixText();
+            for (String name : Equipment.SETTINGS) {
+                List<String> values = shard.all()
+                        .map(server -> server.settings().text(name))
+                        .distinct()
+                        .sorted()
+                        .toList();
+                FixText lines = name.equals(STARTUP_ONLY_SETTING)
+                        ? FixText.of(startupSettingFix(shard, targets))
+                        : targets.fixFor(name);
+                if (values.size() > 1 && !lines.isEmpty()) {
+                    differing.add(name + " (" + String.join(" and ", values) + ")");
+                    fix.add(lines);
+                }
+            }
+            if (!differing.isEmpty()) {
+                reporter.warn(
+                        shard.where(),
+                        "the servers of " + shard.where() + " differ in " + String.join(", ", differing),
+                        "After a failover the application meets other rules than before",
+                        fix);
+            }
+        }
+    }
+
+    private static String startupSettingFix(ShardServers shard, RecommendedSettings targets) {
+        return shard.all()
+                .filter(server ->
+                        !server.settings().is(STARTUP_ONLY_SETTING, targets.valueFor(STARTUP_ONLY_SETTING, server)))
+                .map(server -> "In the file of " + server.where() + ", before a restart: " + STARTUP_ONLY_SETTING + " "
+                        + FixText.sanitize(targets.valueFor(STARTUP_ONLY_SETTING, server)))
+                .collect(Collectors.joining("\n"));
+    }
+}

@@ -1,0 +1,188 @@
+package dev.lockstep.doctor;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Electorate;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotTable;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.Trials;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Queries all servers of a deployment concurrently, and combines the replies into the {@link ObservedFacts} that the health check rules
+ * evaluate.
+ */
+final class FactCollector {
+
+    private static final String NOT_REACHED = "it is not reached";
+
+    private final TopologyWatcher watcher;
+    private final Supplier<Map<NodeAddress, CertificateValidity>> certificates;
+    private final ServerInspector inspector;
+    private final EndpointProbe endpointProbe;
+
+    /** @param certificates those that servers have shown so far */
+    FactCollector(TopologyWatcher watcher, Supplier<Map<NodeAddress, CertificateValidity>> certificates) {
+        this.watcher = watcher;
+        this.certificates = certificates;
+        this.inspector = new ServerInspector(watcher);
+        this.endpointProbe = new EndpointProbe(watcher);
+    }
+
+    /**
+     * Runs the queries, and waits for the replies.
+     *
+     * @param thorough whether to test logins, and to query even the servers that have missed the watcher's last poll. They may only be
+     *     slow, but finding that out takes time
+     */
+    ObservedFacts collect(Set<Query> requested, boolean thorough, long nowNanos) {
+        endpointProbe.check(thorough, nowNanos);
+        Topology topology = watcher.seen();
+        Deployment deployment = watcher.deployment();
+        Set<Query> queries = EnumSet.copyOf(requested);
+        if (deployment.mode() != Deployment.Mode.CLUSTER) {
+            queries.removeAll(Set.of(Query.CLUSTER_NODES, Query.CLUSTER_INFO, Query.FUNCTIONS));
+        }
+        String problem = topology.version() == 0 ? watcher.problem() : "";
+        List<SentinelView> views = watcher.sentinels();
+        NodeAddress namedPrimary = namedPrimary(views);
+        List<CompletableFuture<ShardServers>> shards = topology.shards().stream()
+                .map(shard -> inspectShard(withInferredPrimary(shard, namedPrimary), queries, thorough))
+                .toList();
+        List<CompletableFuture<Sentinel>> sentinels = views.stream()
+                .map(view -> inspectSentinel(view, queries, thorough))
+                .toList();
+        List<ShardServers> shardResults =
+                shards.stream().map(CompletableFuture::join).toList();
+        List<Sentinel> sentinelResults =
+                sentinels.stream().map(CompletableFuture::join).toList();
+        return new ObservedFacts(
+                deployment,
+                nowNanos,
+                new Topology(
+                        topology.version(),
+                        shardResults.stream().map(ShardServers::shard).toList(),
+                        topology.unkeptPromises()),
+                problem,
+                shardResults,
+                sentinelResults,
+                Electorate.of(views),
+                slotAnomalies(shardResults),
+                (thorough && queries.contains(Query.SETTINGS)
+                                ? runTrials(shardResults, sentinelResults)
+                                : TrialResults.EMPTY)
+                        .with(endpointProbe),
+                certificates.get(),
+                inspector.isConfigUnsupported());
+    }
+
+    private TrialResults runTrials(List<ShardServers> shards, List<Sentinel> sentinels) {
+        try (Trials trials = new Trials(watcher)) {
+            return TrialResults.run(trials, shards, sentinels, endpointProbe.loadBalancedAddresses());
+        }
+    }
+
+    private static SlotAnomalies slotAnomalies(List<ShardServers> shards) {
+        Map<String, SlotTable> tables = new HashMap<>();
+        shards.stream().flatMap(ShardServers::all).forEach(server -> {
+            if (server.slots() != null) {
+                tables.put(server.address().toString(), server.slots());
+            }
+        });
+        return SlotAnomalies.of(tables);
+    }
+
+    private CompletableFuture<ShardServers> inspectShard(Shard shard, Set<Query> queries, boolean thorough) {
+        CompletableFuture<@Nullable Server> primary = shard.primary() == null
+                ? CompletableFuture.completedFuture(null)
+                : inspectDataNode(shard, shard.primary(), queries, thorough).thenApply(server -> server);
+        List<CompletableFuture<Server>> replicas = shard.replicas().stream()
+                .map(node -> inspectDataNode(shard, node, queries, thorough))
+                .toList();
+        return CompletableFuture.allOf(
+                        Stream.concat(Stream.of(primary), replicas.stream()).toArray(CompletableFuture[]::new))
+                .thenApply(done -> new ShardServers(
+                        shard,
+                        primary.join(),
+                        replicas.stream().map(CompletableFuture::join).toList()));
+    }
+
+    private CompletableFuture<Server> inspectDataNode(Shard shard, Node node, Set<Query> queries, boolean thorough) {
+        String address = node.address().toString();
+        Location where = new Location(shard.name(), address, address);
+        // A provider's internal address may belong to an unrelated server in this network.
+        boolean hidden = HiddenReplica.of(watcher.deployment(), shard, node).isPresent();
+        Supplier<Server> unreachable = () -> inspector.unreachable(where, node, NOT_REACHED);
+        if (thorough && !hidden) {
+            return inspector.inspectDataNode(where, node, queries);
+        }
+        return node.reachable()
+                ? UnreachableFallback.orFallback(
+                        watcher, node.address(), inspector.inspectDataNode(where, node, queries), unreachable)
+                : CompletableFuture.completedFuture(unreachable.get());
+    }
+
+    private CompletableFuture<Sentinel> inspectSentinel(SentinelView view, Set<Query> queries, boolean thorough) {
+        Location where = new Location(null, view.address().toString(), "sentinel " + view.address());
+        Supplier<Sentinel> unreachable = () -> inspector.unreachable(where, view, NOT_REACHED);
+        if (thorough) {
+            return inspector.inspectSentinel(where, view, queries);
+        }
+        return view.reachable()
+                ? UnreachableFallback.orFallback(
+                        watcher, view.address(), inspector.inspectSentinel(where, view, queries), unreachable)
+                : CompletableFuture.completedFuture(unreachable.get());
+    }
+
+    /** The primary's address according to the URI, or to most sentinels that answer. Null if none is named. */
+    private @Nullable NodeAddress namedPrimary(List<SentinelView> sentinels) {
+        Deployment deployment = watcher.deployment();
+        if (deployment.mode() == Deployment.Mode.STANDALONE) {
+            return deployment.seeds().get(0);
+        }
+        Map<NodeAddress, Integer> votes = new HashMap<>();
+        for (SentinelView sentinel : sentinels) {
+            if (sentinel.reachable() && sentinel.primary() != null) {
+                votes.merge(sentinel.primary(), 1, Integer::sum);
+            }
+        }
+        return votes.entrySet().stream()
+                .max(Map.Entry.comparingByValue())
+                .map(Map.Entry::getKey)
+                .orElse(null);
+    }
+
+    /**
+     * Restores the role of a primary that has been down since before the watcher started. It never reported its role, so the watcher
+     * counts it among the replicas. It is the node that is named as the primary, or the only silent one.
+     */
+    static Shard withInferredPrimary(Shard shard, @Nullable NodeAddress namedPrimary) {
+        if (shard.primary() != null) {
+            return shard;
+        }
+        List<Node> unreachable = shard.replicas().stream()
+                .filter(node -> !node.reachable()
+                        && node.info() == null
+                        && (namedPrimary == null || namedPrimary.equals(node.address())))
+                .toList();
+        if (unreachable.size() != 1) {
+            return shard;
+        }
+        List<Node> others = new ArrayList<>(shard.replicas());
+        others.remove(unreachable.get(0));
+        return new Shard(shard.name(), shard.slots(), shard.epoch(), unreachable.get(0), others);
+    }
+}

@@ -1,0 +1,70 @@
+package dev.lockstep.doctor;
+
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.RedisCli;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+
+/** Builds the shell commands with which an operator promotes a server by hand. It runs nothing. */
+final class PromotionCommands {
+
+    static final String PERSIST_ROLES_ADVICE =
+            "Then keep the new roles as said below, or a restart brings an old role back, and older data may win";
+
+    private PromotionCommands() {}
+
+    /** Comments the commands out if the URI translates addresses, since the servers may not reach the addresses in them. */
+    static FixText optInIfTranslated(ObservedFacts facts, FixText lines) {
+        return !facts.isTranslated()
+                ? lines
+                : FixText.ofOptIn(
+                        "The URI translates addresses. After REPLICAOF and PUBLISH, put in those by which the servers reach each other",
+                        lines);
+    }
+
+    /** The command that makes a server a replica, which replaces its data. */
+    static FixText replicaOf(Server follower, NodeAddress primary) {
+        return follower.withPersistStep(
+                follower.cliCommand("REPLICAOF " + RedisCli.quoted(primary.host()) + " " + primary.port()));
+    }
+
+    /**
+     * The commands that make all reachable sentinels name this primary. Empty if they already do, or if there is only one.
+     *
+     * <p>They publish the hello message with which sentinels announce a failover to each other. SENTINEL REMOVE and MONITOR would also
+     * work, but would drop the group's settings, including a password that no sentinel reveals.
+     */
+    static String announceToSentinels(ObservedFacts facts, NodeAddress primary) {
+        List<Sentinel> all = facts.sentinels().stream()
+                .filter(sentinel -> !sentinel.info().text("run_id").isEmpty())
+                .toList();
+        long epoch = 1
+                + all.stream()
+                        .mapToLong(sentinel -> sentinel.view().configEpoch())
+                        .max()
+                        .orElse(0);
+        return all.stream()
+                .filter(sentinel -> !primary.equals(sentinel.namedPrimary()))
+                .flatMap(receiver -> all.stream()
+                        .filter(sender -> !sender.equals(receiver)) // it would count itself as a further sentinel
+                        .limit(1)
+                        .map(sender -> hello(facts, sender, receiver, primary, epoch)))
+                .collect(Collectors.joining("\n"));
+    }
+
+    private static String hello(
+            ObservedFacts facts, Sentinel sender, Sentinel receiver, NodeAddress primary, long epoch) {
+        String message = String.join(
+                ",",
+                sender.address().host(),
+                Integer.toString(sender.address().port()),
+                sender.info().text("run_id"),
+                Long.toString(epoch),
+                Objects.requireNonNull(facts.deployment().primaryName()),
+                primary.host(),
+                Integer.toString(primary.port()),
+                Long.toString(epoch));
+        return facts.cli().atSentinel(receiver.address(), "PUBLISH __sentinel__:hello " + RedisCli.quoted(message));
+    }
+}

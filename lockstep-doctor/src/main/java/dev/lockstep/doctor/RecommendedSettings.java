@@ -1,0 +1,96 @@
+package dev.lockstep.doctor;
+
+import java.util.Map;
+
+/**
+ * The setting values that the servers of one shard should have, and the fix texts that apply them. All health check rules use these, so
+ * that no suggested fix undoes another.
+ */
+record RecommendedSettings(ShardServers shard) {
+
+    static final String MIN_REPLICAS_TO_WRITE = "min-replicas-to-write";
+    static final String APPENDONLY = "appendonly";
+    static final String MIN_REPLICAS_CAVEAT =
+            "To change how many replicas a write needs, also after missing ones are back. With fewer, a failure loses more; with more, writes are refused sooner";
+
+    /**
+     * The settings whose commands are opt-in (printed commented out), each with its caveat. This includes appendonly: unless the change is
+     * also persisted, it would end the finding but not the danger.
+     */
+    private static final Map<String, String> CAVEAT_BY_SETTING = Map.of(
+            APPENDONLY,
+            "Each line waits until the append-only file is whole. If it does not end, press Ctrl-C and read the log. To turn that file"
+                    + " on, which a restart ignores unless you also keep the change as said below",
+            MIN_REPLICAS_TO_WRITE,
+            MIN_REPLICAS_CAVEAT,
+            "maxmemory-policy",
+            "To change whether these servers delete keys or refuse writes when their memory is full");
+
+    /** The target value of a setting in which the servers should be alike; usually the primary's. */
+    String valueFor(String name, Server server) {
+        Server reference = shard.all().findFirst().orElse(server);
+        if (name.equals(APPENDONLY)) { // never recommend turning an AOF off
+            boolean any = shard.all().anyMatch(each -> each.settings().is(APPENDONLY, "yes"));
+            return any
+                            || (hasNoPersistence(reference)
+                                    && !reference.onlineReplicas().isEmpty())
+                    ? "yes"
+                    : "no";
+        }
+        if (name.equals(MIN_REPLICAS_TO_WRITE) && reference.isPrimary()) {
+            // The successor of a dead primary has one replica fewer.
+            long availableReplicas = Math.max(0, reference.goodReplicas() - (server.equals(reference) ? 0 : 1));
+            return Long.toString(Math.min(reference.settings().number(name, 0), availableReplicas));
+        }
+        return reference.settings().text(name);
+    }
+
+    static boolean hasNoPersistence(Server server) {
+        return server.settings().is("save", "") && server.settings().is(APPENDONLY, "no");
+    }
+
+    /** The lines for the servers that have another value; empty if none has. */
+    FixText fixFor(String name) {
+        FixText lines = shard.all()
+                .filter(server -> server.settings().values().containsKey(name)
+                        && !server.settings().is(name, valueFor(name, server)))
+                .map(server -> server.configSetFix(name, valueFor(name, server)))
+                .collect(FixText.joining());
+        String caveat = CAVEAT_BY_SETTING.get(name);
+        return caveat == null ? lines : FixText.ofOptIn(caveat, lines);
+    }
+
+    /** The primary's maxmemory, or twice that if it is used up; {@code Long.MAX_VALUE} for no limit. */
+    private long recommendedMaxMemoryBytes() {
+        Server primary = shard.primary();
+        WriteCheck check = primary == null ? null : new WriteCheck(primary, this);
+        return check != null && check.isNearlyFull()
+                ? 2 * Math.max(check.maxMemoryBytes(), check.usedBytes())
+                : shard.all()
+                        .findFirst()
+                        .map(RecommendedSettings::maxMemoryBytes)
+                        .orElse(Long.MAX_VALUE);
+    }
+
+    static long maxMemoryBytes(Server server) {
+        long bytes = server.settings().number("maxmemory", server.info().number("maxmemory", 0));
+        return bytes == 0 ? Long.MAX_VALUE : bytes;
+    }
+
+    /** An opt-in fix, since a machine may lack the memory for a higher limit, and the data may not fit into a lower one. */
+    FixText maxMemoryFix() {
+        long wantedBytes = recommendedMaxMemoryBytes();
+        boolean unlimited = wantedBytes == Long.MAX_VALUE;
+        return FixText.ofOptIn(
+                unlimited
+                        ? "If each machine has room for all data, to lift the limit, as on the primary"
+                        : "If each machine has " + Server.formatBytes(wantedBytes)
+                                + " for it, and the data needs no more, to give all servers that limit",
+                shard.all()
+                        .filter(server -> server.info().values().containsKey("maxmemory")
+                                || server.settings().values().containsKey("maxmemory"))
+                        .filter(server -> maxMemoryBytes(server) != wantedBytes)
+                        .map(server -> server.configSetFix("maxmemory", unlimited ? "0" : Long.toString(wantedBytes)))
+                        .collect(FixText.joining()));
+    }
+}

@@ -1,0 +1,164 @@
+package dev.lockstep.doctor;
+
+import dev.lockstep.topology.NodeAddress;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+
+/**
+ * Lists the health check rules that could not be evaluated, because a server rejected their queries, or a proxy or managed service hides
+ * what they need. For these, the absence of a finding proves nothing.
+ */
+final class UncheckedRules {
+
+    private static final Set<String> RULES_NEEDING_REPLICA_LIST = Set.of(
+            "replica-down",
+            "replica-behind",
+            "wrong-role",
+            "foreign-replica",
+            "loss-now",
+            "no-replica",
+            "backlog-small",
+            "replica-buffer-small");
+
+    /** These cannot check a replica that is down either. */
+    private static final Set<String> RULES_QUERYING_REPLICAS = Set.of(
+            "replica-lacks-keys",
+            "passwords-differ",
+            "users-differ",
+            "modules-differ",
+            "memory-differs",
+            "settings-differ",
+            "releases-differ",
+            "replica-writable",
+            "replica-drops-keys",
+            "clocks-apart",
+            "one-host");
+
+    /** These find nothing without sentinels or a cluster, whatever a server would answer. */
+    private static final Set<String> NON_STANDALONE_RULES = Set.of(
+            "few-primaries",
+            "node-timeout",
+            "functions-differ",
+            "nobody-may-take-over",
+            "renamed-commands",
+            "sentinel-tilt");
+
+    /** Managed services return only some of the fields that Redis does. */
+    private static final Map<String, String> REQUIRED_INFO_FIELD_BY_RULE = Map.of(
+            "writes-refused", "maxmemory",
+            "memory-full", "maxmemory",
+            "save-failed", "rdb_last_bgsave_status",
+            "clients-full", "connected_clients");
+
+    private static final Map<String, String> REQUIRED_SETTING_BY_RULE = Map.of(
+            "nothing-to-evict", "maxmemory-policy",
+            "clients-full", "maxclients",
+            "open-to-all", "protected-mode",
+            "backlog-small", "repl-backlog-size",
+            "replica-buffer-small", "client-output-buffer-limit",
+            "replication-timeout-short", "repl-timeout");
+
+    /** A tool that follows the stream announces the port 0, and is no server. */
+    private static final Pattern REPLICA_LINE = Pattern.compile("ip=([^,\\s]+),port=([1-9]\\d{0,4}),");
+
+    private UncheckedRules() {}
+
+    /** One reason for each rule and place. */
+    static List<NotChecked> of(List<Rule> rules, ObservedFacts facts) {
+        boolean managed = ManagedService.isDetected(facts);
+        List<NotChecked> all = new ArrayList<>();
+        for (Rule rule : rules) {
+            if (managed && !facts.isCluster() && NON_STANDALONE_RULES.contains(rule.code())) {
+                continue;
+            }
+            Map<String, String> reasonByLocation = new LinkedHashMap<>();
+            Stream<QueryStatus> replicaStatuses = facts.shards().stream()
+                    .filter(shard -> RULES_QUERYING_REPLICAS.contains(rule.code()))
+                    .flatMap(shard -> shard.replicas().stream())
+                    .map(Server::queryStatus);
+            Stream.concat(facts.queryStatusesOfRunning(), replicaStatuses)
+                    .forEach(status -> status.errors().entrySet().stream()
+                            .filter(error -> rule.requiredQueries().contains(error.getKey()))
+                            .findFirst()
+                            .ifPresent(
+                                    error -> reasonByLocation.put(status.where().name(), error.getValue())));
+            facts.trials().failed().stream()
+                    .filter(trial -> trial.code().equals(rule.code()))
+                    .forEach(trial -> reasonByLocation.putIfAbsent(trial.where(), trial.why()));
+            facts.shards().forEach(shard -> addReplicaGaps(rule.code(), facts, shard, reasonByLocation));
+            if (managed) {
+                facts.shards().stream()
+                        .flatMap(shard -> Stream.ofNullable(shard.primary()))
+                        .filter(primary -> primary.node().reachable())
+                        .forEach(primary -> addManagedServiceGaps(rule.code(), facts, primary, reasonByLocation));
+            }
+            reasonByLocation.forEach((where, reason) -> all.add(new NotChecked(rule.code(), where, reason)));
+        }
+        return List.copyOf(all);
+    }
+
+    private static void addReplicaGaps(
+            String code, ObservedFacts facts, ShardServers shard, Map<String, String> reasonByLocation) {
+        Server primary = shard.primary();
+        if (primary != null
+                && primary.hidesReplication()
+                && (RULES_NEEDING_REPLICA_LIST.contains(code) || RULES_QUERYING_REPLICAS.contains(code))) {
+            reasonByLocation.put(primary.where().name(), "it does not show how it replicates");
+        }
+        if (primary != null
+                && code.equals("passwords-differ")
+                && facts.trials().loadBalancedAddresses().contains(primary.address())) {
+            reasonByLocation.put(primary.where().name(), "a login at this address may reach any of several servers");
+        }
+        if (code.equals("replica-down")) {
+            shard.replicas().stream()
+                    .filter(replica -> !replica.isPrimary())
+                    .forEach(replica -> addChainedReplicas(facts, replica, reasonByLocation));
+        }
+        if (RULES_QUERYING_REPLICAS.contains(code)) {
+            shard.replicas()
+                    .forEach(replica -> facts.asHiddenReplica(shard, replica)
+                            .ifPresent(hidden ->
+                                    reasonByLocation.put(replica.where().name(), hidden.explanation())));
+        }
+    }
+
+    /** The topology contains only a primary's direct replicas, so the failure of a replica's replica would go unnoticed. */
+    private static void addChainedReplicas(ObservedFacts facts, Server replica, Map<String, String> reasonByLocation) {
+        LongStream.range(0, replica.info().number("connected_slaves", 0))
+                .mapToObj(i -> REPLICA_LINE.matcher(replica.info().text("slave" + i)))
+                .filter(line -> line.lookingAt() && Integer.parseInt(line.group(2)) <= 0xFFFF)
+                .map(line -> new NodeAddress(line.group(1), Integer.parseInt(line.group(2))))
+                .map(facts.deployment().addressTranslation())
+                .filter(address -> facts.servers().map(Server::address).noneMatch(address::equals))
+                .forEach(address -> reasonByLocation.put(
+                        address.toString(),
+                        "it replicates from " + replica.where() + ", and the replicas of a replica are not examined"));
+    }
+
+    private static void addManagedServiceGaps(
+            String code, ObservedFacts facts, Server primary, Map<String, String> reasonByLocation) {
+        String where = primary.where().name();
+        String field = REQUIRED_INFO_FIELD_BY_RULE.get(code);
+        String setting = REQUIRED_SETTING_BY_RULE.get(code);
+        if (code.equals("no-primary")
+                && primary.info().text("role").isEmpty()
+                && facts.trials().proxyFailure() == null) {
+            reasonByLocation.putIfAbsent(
+                    where,
+                    "a proxy shows a missing server only if it reports an error for one of the keys that were tried");
+        } else if (ManagedService.PROVIDER_RULES.contains(code)) {
+            reasonByLocation.putIfAbsent(where, "a service or a proxy does not show how its servers are run");
+        } else if (field != null && !primary.info().values().containsKey(field)) {
+            reasonByLocation.putIfAbsent(where, "its INFO lacks the fields");
+        } else if (setting != null && !primary.settings().values().containsKey(setting)) {
+            reasonByLocation.putIfAbsent(where, "its CONFIG GET lacks the settings");
+        }
+    }
+}

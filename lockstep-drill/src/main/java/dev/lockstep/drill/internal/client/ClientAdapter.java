@@ -1,0 +1,84 @@
+package dev.lockstep.drill.internal.client;
+
+import dev.lockstep.drill.DrillEndpoint;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
+import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The common interface through which a drill's workload calls a connected Redis client, Lockstep or plain Lettuce. Thread-safe; its
+ * sessions belong to one thread each.
+ */
+interface ClientAdapter extends AutoCloseable {
+
+    /**
+     * What an adapter needs to connect and to record its calls.
+     *
+     * @param uris the URI of the deployment, followed by that of a reader endpoint if there is one
+     * @param endpoint the simulated service that the URIs name; null if they name the servers
+     * @param isPrimaryPort whether a port is that of a primary now: for counting replica reads, never for routing
+     * @param shardNumber maps the client's name of a shard to its number: for the history, never for routing
+     * @param basicCallsOnly whether the workload leaves out durable writes, near caches, bounded reads and session tokens
+     */
+    record Context(
+            List<String> uris,
+            @Nullable DrillEndpoint endpoint,
+            Duration timeout,
+            LongSupplier nanoClock,
+            IntPredicate isPrimaryPort,
+            ToIntFunction<String> shardNumber,
+            boolean basicCallsOnly) {
+
+        String uri() {
+            return uris.get(0);
+        }
+    }
+
+    /** Connects to the servers of a drill. */
+    interface Connector {
+        ClientAdapter connect(Context context);
+    }
+
+    /** Such as {@code Lockstep}. */
+    String name();
+
+    /** The client's settings that are not defaults, one line each, without secrets. */
+    List<String> settings();
+
+    /** Opens the session of one actor (workload thread). Actors of {@link Actor#SHARED} share one client session. */
+    Session openSession(Actor actor);
+
+    /** Classifies a failed call. */
+    CallOutcome classifyFailure(RuntimeException failure);
+
+    /** The losses and rollbacks that the client has reported so far. */
+    ClientReports reports();
+
+    /** Reads that a replica answered; -1 if that cannot be counted. */
+    long readsByReplica();
+
+    @Override
+    void close();
+
+    /** The calls of one actor. Each returns when it succeeded and throws what the client throws. */
+    interface Session {
+        void set(String key, String value);
+
+        /** Null if there is no such key. */
+        @Nullable
+        String get(String key, Op op);
+
+        long increment(String key);
+
+        /** Appends to a list. Waits for as many replicas as {@code op} requires, if the client supports that. */
+        void append(String key, String element, Op op);
+
+        /** Returns a session that continues from what this one has seen, as another process would; this one if the client has none. */
+        default Session handOver() {
+            return this;
+        }
+    }
+}

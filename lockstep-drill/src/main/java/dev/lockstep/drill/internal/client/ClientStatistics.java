@@ -1,0 +1,110 @@
+package dev.lockstep.drill.internal.client;
+
+import dev.lockstep.drill.Figures;
+import dev.lockstep.drill.Finding;
+import dev.lockstep.drill.Throughput;
+import dev.lockstep.drill.internal.report.CallBuckets;
+import dev.lockstep.drill.internal.report.CallBuckets.Series;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+
+/** Computes counts, latencies and throughput from a client's recorded calls. Pure functions. */
+final class ClientStatistics {
+
+    private ClientStatistics() {}
+
+    static Figures figures(ClientHistory history, long lengthNanos, long readsByReplica) {
+        Map<String, Long> failures = new TreeMap<>();
+        long unknown = 0;
+        long unconfirmed = 0;
+        for (RecordedCall call : history.calls()) {
+            if (!call.ok()) {
+                failures.merge(call.outcome().failure(), 1L, Long::sum);
+                unknown += isUnknown(call) ? 1 : 0;
+                unconfirmed += isUnconfirmed(call) ? 1 : 0;
+            }
+        }
+        List<AcknowledgedWrites> writes = AcknowledgedWrites.of(history);
+        return new Figures(
+                history.calls().size(),
+                failures,
+                unknown,
+                writes.stream().mapToLong(AcknowledgedWrites::count).sum(),
+                writes.stream().mapToLong(keyWrites -> keyWrites.lost().size()).sum(),
+                writes.stream()
+                        .mapToLong(keyWrites -> Math.max(
+                                0,
+                                history.reportedLossCount(keyWrites.key())
+                                        - keyWrites.lost().size()))
+                        .sum(),
+                readsByReplica,
+                history.rollbacks().size(),
+                latencies(history, lengthNanos, op -> !op.isRead()),
+                latencies(history, lengthNanos, Op::isRead),
+                history.reports().reportsUnconfirmed() ? unconfirmed : -1);
+    }
+
+    private static boolean isUnconfirmed(RecordedCall call) {
+        return call.outcome().kind() == CallOutcome.Kind.UNCONFIRMED;
+    }
+
+    /** A write that a failover undid before replicas held it is known to have been executed, so it does not count. */
+    private static boolean isUnknown(RecordedCall call) {
+        return call.outcome().kind() == CallOutcome.Kind.UNKNOWN
+                && !call.op().isRead()
+                && !call.outcome().failure().equals(LockstepAdapter.NOT_DURABLE);
+    }
+
+    private static Figures.Times latencies(ClientHistory history, long lengthNanos, Predicate<Op> opFilter) {
+        List<RecordedCall> calls = history.callsByReturn().stream()
+                .filter(call -> opFilter.test(call.op()))
+                .toList();
+        ApplicationPauses pauses = history.pauses();
+        ToLongFunction<RecordedCall> latencyNanos =
+                call -> pauses.runningNanosBetween(call.invokedNanos(), call.returnedNanos());
+        long maxLatencyNanos = calls.stream()
+                .mapToLong(call -> pauses.runningNanosBetween(call.beganNanos(), call.returnedNanos()))
+                .max()
+                .orElse(0);
+        long[] sortedLatenciesNanos = calls.stream()
+                .filter(call -> call.ok() && call.op().isComparable())
+                .mapToLong(latencyNanos)
+                .sorted()
+                .toArray();
+        long maxStallNanos = 0;
+        long lastSuccessNanos = 0;
+        for (RecordedCall call : calls) {
+            if (call.ok()) {
+                maxStallNanos =
+                        Math.max(maxStallNanos, pauses.runningNanosBetween(lastSuccessNanos, call.returnedNanos()));
+                lastSuccessNanos = call.returnedNanos();
+            }
+        }
+        maxStallNanos = Math.max(maxStallNanos, pauses.runningNanosBetween(lastSuccessNanos, lengthNanos));
+        return sortedLatenciesNanos.length == 0
+                ? new Figures.Times(0, 0, maxLatencyNanos, maxStallNanos)
+                : new Figures.Times(
+                        sortedLatenciesNanos[sortedLatenciesNanos.length / 2],
+                        sortedLatenciesNanos[(int) (sortedLatenciesNanos.length * 0.99)],
+                        maxLatencyNanos,
+                        maxStallNanos);
+    }
+
+    static Throughput throughput(ClientHistory history, List<Finding> findings, long lengthNanos) {
+        CallBuckets buckets = new CallBuckets(lengthNanos);
+        for (RecordedCall call : history.calls()) {
+            Series successSeries = call.op().isRead() ? Series.READS : Series.WRITES;
+            buckets.increment(call.ok() ? successSeries : Series.FAILED, call.returnedNanos());
+            if (isUnconfirmed(call)) {
+                buckets.increment(Series.UNCONFIRMED, call.returnedNanos());
+            }
+        }
+        for (Finding finding : findings) {
+            finding.violations().forEach(violation -> buckets.increment(Series.VIOLATIONS, violation.atNanos()));
+        }
+        return buckets.throughput();
+    }
+}

@@ -1,0 +1,203 @@
+package dev.lockstep.drill.internal.copy;
+
+import dev.lockstep.drill.CopyResult;
+import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * The comparisons of a copy drill: finds where source and target differ, and where the target contradicts the ledger (the writer's record
+ * of acknowledged writes). Pure functions.
+ */
+final class CopyChecks {
+
+    private static final int MAX_EVIDENCE = 8;
+
+    private CopyChecks() {}
+
+    /**
+     * Describes each difference, by key.
+     *
+     * @param toleranceMillis how far two expiry times may be apart
+     */
+    static Map<String, String> differences(
+            Map<String, KeyContent> source, Map<String, KeyContent> target, long toleranceMillis) {
+        Map<String, String> violations = new TreeMap<>();
+        Set<String> keys = new TreeSet<>(source.keySet());
+        keys.addAll(target.keySet());
+        for (String key : keys) {
+            KeyContent inSource = source.get(key);
+            KeyContent inTarget = target.get(key);
+            if (inTarget == null) {
+                violations.put(key, "is missing in the target");
+            } else if (inSource == null) {
+                violations.put(key, "is only in the target");
+            } else {
+                boolean expiryMatches =
+                        Math.abs(inSource.expiresAtMillis() - inTarget.expiresAtMillis()) <= toleranceMillis;
+                KeyContent normalizedTarget = expiryMatches
+                        ? new KeyContent(inTarget.type(), inSource.expiresAtMillis(), inTarget.elements())
+                        : inTarget;
+                if (!inSource.equals(normalizedTarget)) {
+                    violations.put(key, describeDifference(inSource, normalizedTarget));
+                }
+            }
+        }
+        return violations;
+    }
+
+    private static String describeDifference(KeyContent inSource, KeyContent inTarget) {
+        if (!inSource.type().equals(inTarget.type())) {
+            return "is a " + inSource.type() + " in the source and a " + inTarget.type() + " in the target";
+        }
+        if (inSource.expiresAtMillis() != inTarget.expiresAtMillis()) {
+            return "expires at " + inSource.expiresAtMillis() + " in the source and at " + inTarget.expiresAtMillis()
+                    + " in the target (-1: never)";
+        }
+        int firstMismatch = 0;
+        while (firstMismatch
+                        < Math.min(
+                                inSource.elements().size(), inTarget.elements().size())
+                && inSource.elements()
+                        .get(firstMismatch)
+                        .equals(inTarget.elements().get(firstMismatch))) {
+            firstMismatch++;
+        }
+        return "is a " + inSource.type() + " of " + inSource.elements().size() + " in the source and "
+                + inTarget.elements().size() + " in the target, the first that differs: "
+                + quoteElement(inSource, firstMismatch)
+                + " and "
+                + quoteElement(inTarget, firstMismatch);
+    }
+
+    private static String quoteElement(KeyContent content, int index) {
+        return index < content.elements().size() ? "\"" + content.elements().get(index) + "\"" : "none";
+    }
+
+    /**
+     * The keys that a target has lost or changed, each with a description.
+     *
+     * @param before what the target held before
+     * @param readAtMillis when the target was read again, since 1970; keys that had expired by then may be gone
+     */
+    static Map<String, String> lostKeys(
+            Map<String, KeyContent> before, Map<String, KeyContent> after, long readAtMillis) {
+        Map<String, String> violations = new TreeMap<>();
+        before.forEach((key, content) -> {
+            KeyContent current = after.get(key);
+            if (content.expiresAtMillis() >= 0 && content.expiresAtMillis() <= readAtMillis) {
+                return;
+            }
+            if (current == null) {
+                violations.put(key, "is gone from the target");
+            } else if (!content.type().equals(current.type())
+                    || !content.elements().equals(current.elements())) {
+                violations.put(key, "has another value in the target");
+            }
+        });
+        return violations;
+    }
+
+    /**
+     * Creates the finding for a copy whose source had no data for a while.
+     *
+     * @param keyCount the number of keys that the target had
+     * @param lost the keys that it did not keep
+     * @param refused whether the copier exited because of the loss, and again after a restart
+     */
+    static CopyResult.Judged emptySourceFinding(long keyCount, Map<String, String> lost, boolean refused) {
+        List<String> evidence = new ArrayList<>();
+        if (!refused) {
+            evidence.add("the copy did not say that the source has lost its data");
+        }
+        evidence.addAll(limitEvidence(sentences(lost)));
+        return new CopyResult.Judged(
+                "keys that an empty source took from the target", keyCount, lost.size() + (refused ? 0 : 1), evidence);
+    }
+
+    /** Creates the result of a check from one sentence for each violation. */
+    static CopyResult.Judged finding(String checkName, long checkedCount, List<String> violations) {
+        return new CopyResult.Judged(checkName, checkedCount, violations.size(), limitEvidence(violations));
+    }
+
+    /** Each key, followed by what is wrong with it. */
+    static List<String> sentences(Map<String, String> byKey) {
+        return byKey.entrySet().stream()
+                .map(entry -> entry.getKey() + " " + entry.getValue())
+                .toList();
+    }
+
+    /** The first few entries, as evidence. */
+    static List<String> limitEvidence(List<String> all) {
+        return all.stream().limit(MAX_EVIDENCE).toList();
+    }
+
+    /** Counters that have not grown by what was acknowledged, in words, by key. */
+    static Map<String, String> wrongCounters(
+            Map<String, CopyLedger.CounterTotal> sums, Map<String, KeyContent> target) {
+        Map<String, String> violations = new TreeMap<>();
+        sums.forEach((key, sum) -> {
+            KeyContent content = target.get(key);
+            long value = content == null ? 0 : Long.parseLong(content.elements().get(0));
+            if (value < sum.acknowledged() || value > sum.acknowledged() + sum.uncertain()) {
+                violations.put(
+                        key,
+                        "is " + value + " in the target; acknowledged was " + sum.acknowledged()
+                                + (sum.uncertain() == 0 ? "" : ", and " + sum.uncertain() + " perhaps"));
+            }
+        });
+        return violations;
+    }
+
+    /**
+     * Describes the elements that are in the lists more than once, are missing, or were never pushed.
+     *
+     * @param required elements that must be in some list
+     * @param optional elements that may be in some list
+     */
+    static List<String> wrongElements(Set<String> required, Set<String> optional, Map<String, KeyContent> target) {
+        Map<String, List<String>> listsByElement = listsByElement(target);
+        List<String> violations = new ArrayList<>(describeDuplicates(listsByElement));
+        required.stream()
+                .filter(element -> !listsByElement.containsKey(element))
+                .sorted()
+                .forEach(element -> violations.add(element + " was pushed and is in no list of the target"));
+        listsByElement.keySet().stream()
+                .filter(element -> !required.contains(element) && !optional.contains(element))
+                .sorted()
+                .forEach(element ->
+                        violations.add(element + " was never pushed and is in " + listsByElement.get(element)));
+        return violations;
+    }
+
+    /** Elements that are in the lists more than once, in words. */
+    static List<String> duplicateElements(Map<String, KeyContent> target) {
+        return describeDuplicates(listsByElement(target));
+    }
+
+    private static List<String> describeDuplicates(Map<String, List<String>> listsByElement) {
+        return listsByElement.entrySet().stream()
+                .filter(entry -> entry.getValue().size() > 1)
+                .map(entry -> entry.getKey() + " was pushed once and is in " + entry.getValue())
+                .sorted()
+                .toList();
+    }
+
+    private static Map<String, List<String>> listsByElement(Map<String, KeyContent> target) {
+        Map<String, List<String>> listsByElement = new HashMap<>();
+        target.forEach((key, content) -> {
+            if (content.type().equals("list") && key.startsWith(CopyWorkload.LIST + ":")) {
+                content.elements()
+                        .forEach(element -> listsByElement
+                                .computeIfAbsent(element, e -> new ArrayList<>())
+                                .add(key));
+            }
+        });
+        return listsByElement;
+    }
+}

@@ -1,0 +1,313 @@
+package dev.lockstep.drill.internal.copy;
+
+import dev.lockstep.drill.CopyDrillSettings.Kind;
+import dev.lockstep.drill.CopyResult;
+import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
+import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
+import dev.lockstep.drill.internal.faults.SlotOwners;
+import dev.lockstep.drill.internal.faults.Waiter;
+import dev.lockstep.drill.internal.report.Formats;
+import dev.lockstep.local.LocalRedisException;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.SyncProgress;
+import io.lettuce.core.cluster.SlotHash;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+
+/**
+ * Injects and heals the faults of a copy drill, in the source, the target and the copier processes. A fault is over when both deployments
+ * have recovered, or the affected member (one of several copiers) has. The method for each fault returns a description of its target for
+ * the report.
+ */
+final class CopyFaultInjector {
+
+    private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(90);
+    private static final int SLOTS_PER_MOVE = 240;
+    private static final int BUSY_SLOTS_PER_MOVE = 20;
+    private static final int MAX_MOVE_ATTEMPTS = 50;
+    private static final long LOST_BYTES_STEP = 1_000;
+    private static final long MOVE_RETRY_DELAY_MILLIS = 200;
+
+    private final CopySource source;
+    private final CopySide target;
+    private final Copiers copiers;
+
+    /** The first copier, which is the only one unless the drill has several members. */
+    private final Copier copier;
+
+    private final MemberFaults memberFaults;
+    private final EmptySourceFault emptySourceFault;
+    private final KeyByKeyFaults keyByKeyFaults;
+    private final Waiter waiter;
+    private final Consumer<CopierState> onCopierKilled;
+
+    /** @param onCopierKilled receives the last state of each copier that was killed */
+    CopyFaultInjector(
+            CopySource source,
+            CopySide target,
+            Copiers copiers,
+            EmptySourceFault emptySourceFault,
+            Waiter waiter,
+            Consumer<CopierState> onCopierKilled) {
+        this.onCopierKilled = onCopierKilled;
+        this.source = source;
+        this.target = target;
+        this.copiers = copiers;
+        this.copier = copiers.get(0);
+        this.memberFaults = new MemberFaults(copiers, waiter, onCopierKilled);
+        this.waiter = waiter;
+        this.emptySourceFault = emptySourceFault;
+        this.keyByKeyFaults = new KeyByKeyFaults(source, target, waiter);
+    }
+
+    CopySide source() {
+        return source.side();
+    }
+
+    CopySide target() {
+        return target;
+    }
+
+    MemberFaults memberFaults() {
+        return memberFaults;
+    }
+
+    KeyByKeyFaults keyByKeyFaults() {
+        return keyByKeyFaults;
+    }
+
+    /**
+     * Injects the fault, heals it, and waits until both sides have recovered.
+     *
+     * @throws IllegalStateException if a deployment does not recover
+     */
+    CopyResult.Struck inject(PlannedFault planned) throws InterruptedException {
+        if (planned.has(Trait.TARGETS_MEMBER)) {
+            return injectIntoMember(planned);
+        }
+        long startNanos = waiter.nanoClock().getAsLong();
+        SyncProgress.Phase phase = copiers.state().phase();
+        Thread killerThread = new Thread(
+                () -> {
+                    try {
+                        TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis() / 2 + planned.selector() % 700);
+                        replaceCopier(planned.selector());
+                    } catch (InterruptedException e) {
+                        Thread.currentThread().interrupt();
+                    }
+                },
+                "drill-killer");
+        boolean killsMeanwhile = planned.alsoKillsCopier() && !planned.has(Trait.STOPS_WRITES);
+        if (killsMeanwhile) {
+            killerThread.start();
+        }
+        source.beforeFault(planned);
+        String victim = CopyFaultTable.of(planned.fault()).action().inject(this, planned);
+        if (killsMeanwhile) {
+            killerThread.join();
+        }
+        long healedNanos = waiter.nanoClock().getAsLong();
+        waiter.await(
+                () -> source.side().isHealthy(),
+                RECOVERY_TIMEOUT,
+                "the source is whole after " + planned.fault().id());
+        waiter.await(
+                target::isHealthy,
+                RECOVERY_TIMEOUT,
+                "the target is whole after " + planned.fault().id());
+        return new CopyResult.Struck(
+                planned.fault(),
+                victim + (planned.alsoKillsCopier() ? ", and the copier" : ""),
+                phase,
+                startNanos,
+                healedNanos,
+                waiter.nanoClock().getAsLong());
+    }
+
+    private CopyResult.Struck injectIntoMember(PlannedFault planned) throws InterruptedException {
+        Copier member = copiers.get(planned.selector());
+        long startNanos = waiter.nanoClock().getAsLong();
+        SyncProgress.Phase phase = member.state().phase();
+        String victim = CopyFaultTable.of(planned.fault()).action().inject(this, planned);
+        long healedNanos = waiter.nanoClock().getAsLong();
+        waiter.await(
+                () -> member.state().phase() != SyncProgress.Phase.CONNECTING,
+                RECOVERY_TIMEOUT,
+                victim + " copies again");
+        return new CopyResult.Struck(
+                planned.fault(),
+                victim,
+                phase,
+                startNanos,
+                healedNanos,
+                waiter.nanoClock().getAsLong());
+    }
+
+    String restartCopier(PlannedFault planned) throws InterruptedException {
+        replaceCopier((int) planned.duration().toMillis());
+        return "the copier";
+    }
+
+    private void replaceCopier(int pauseMillis) throws InterruptedException {
+        onCopierKilled.accept(copier.kill());
+        TimeUnit.MILLISECONDS.sleep(pauseMillis);
+        copier.start();
+    }
+
+    /** Kills the source's replication connections, including those of its replicas, or all client connections of the target. */
+    String killConnections(PlannedFault planned) {
+        boolean targetsSource = planned.selector() % 2 == 0;
+        CopySide side = targetsSource ? source.side() : target;
+        for (LocalServer node : side.deployment().dataNodes()) {
+            node.command("CLIENT", "KILL", "TYPE", targetsSource ? "replica" : "normal", "SKIPME", "yes");
+        }
+        return "connections to every node of the " + (targetsSource ? "source" : "target");
+    }
+
+    String killPrimary(CopySide side, PlannedFault planned) throws InterruptedException {
+        LocalServer primary = side.primary(planned.selector());
+        primary.kill();
+        if (side.kind() != Kind.STANDALONE) {
+            waiter.await(
+                    () -> side.isReplaced(primary),
+                    RECOVERY_TIMEOUT,
+                    "another node takes the place of " + side.label(primary));
+        }
+        TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+        primary.restart();
+        return side.label(primary);
+    }
+
+    /**
+     * Cuts one replica off for a while, then kills the primary, so that this replica must take over. Another replica, which may be
+     * feeding the copy, has the writes that the new primary lacks.
+     */
+    String failOverToStaleReplica(PlannedFault planned) throws InterruptedException {
+        CopySide side = source.side();
+        LocalServer primary = side.primary(planned.selector());
+        List<LocalServer> replicas = side.deployment().replicas(primary);
+        LocalServer successor = replicas.stream()
+                .filter(replica ->
+                        CopySide.replicationField(replica, "connected_slaves").equals("0"))
+                .findFirst()
+                .orElse(replicas.get(0));
+        List<LocalServer> others =
+                replicas.stream().filter(replica -> !replica.equals(successor)).toList();
+        others.forEach(replica -> replica.command("CONFIG", "SET", "replica-priority", "0"));
+        if (!others.isEmpty()) {
+            TimeUnit.MILLISECONDS.sleep(11_000); // the Sentinels read the priority every 10 s
+        }
+        try {
+            side.deployment().link(primary, successor).cut();
+            TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+            primary.kill();
+            waiter.await(
+                    () -> side.isReplaced(primary),
+                    RECOVERY_TIMEOUT,
+                    "a replica takes the place of " + side.label(primary));
+        } finally {
+            side.deployment().link(primary, successor).heal();
+            others.forEach(replica -> replica.command("CONFIG", "SET", "replica-priority", "100"));
+        }
+        primary.restart();
+        return side.label(primary) + ", in favour of " + successor.name() + " which lacked "
+                + Formats.duration(planned.duration());
+    }
+
+    /** Restarts a primary without its latest writes. It is back before a failover, unless the machine is busy. */
+    String restartWithTruncatedAof(CopySide side, int selector) {
+        LocalServer primary = side.primary(selector);
+        long bytes = (selector + 1) * LOST_BYTES_STEP;
+        primary.restartWithout(bytes);
+        return side.label(primary) + ", which lost " + bytes / 1_000 + " kB of its AOF";
+    }
+
+    String rewindSource(PlannedFault planned) {
+        copier.setSourceLossPolicy(
+                Copier.SourceLossPolicy.ACCEPTED); // a small shard may lose more than half of its keys
+        return restartWithTruncatedAof(source.side(), planned.selector());
+    }
+
+    String emptySourcePrimary(PlannedFault planned) throws InterruptedException {
+        LocalServer primary = source.side().primary(planned.selector());
+        emptySourceFault.inject(primary, planned, () -> replaceCopier(planned.selector()));
+        return source.side().label(primary) + ", which had no data for " + Formats.duration(planned.duration());
+    }
+
+    String exchangeSource(PlannedFault planned) throws InterruptedException {
+        onCopierKilled.accept(copier.kill());
+        source.exchange(planned);
+        copier.start();
+        if (planned.alsoKillsCopier()) {
+            waiter.tryAwait(() -> copier.state().phase() != SyncProgress.Phase.CONNECTING, RECOVERY_TIMEOUT);
+            replaceCopier(planned.selector());
+        }
+        return "the source, now " + source.side().kind().id();
+    }
+
+    String freezeNode(CopySide side, PlannedFault planned) throws InterruptedException {
+        List<LocalServer> nodes = side.deployment().dataNodes();
+        LocalServer node = nodes.get(planned.selector() % nodes.size());
+        node.pause();
+        try {
+            TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+        } finally {
+            node.resume();
+        }
+        return side.label(node) + " for " + Formats.duration(planned.duration());
+    }
+
+    private static List<Integer> slotRange(LocalServer primary, int selector) {
+        int[] ports = SlotOwners.ownerPorts(primary);
+        List<Integer> owned = IntStream.range(0, ports.length)
+                .filter(slot -> ports[slot] == primary.port())
+                .boxed()
+                .toList();
+        int first = selector * 13 % Math.max(1, owned.size() - SLOTS_PER_MOVE);
+        return owned.subList(first, Math.min(owned.size(), first + SLOTS_PER_MOVE));
+    }
+
+    /**
+     * The slots of the keys that are being written, which excludes the static {@code filler:} keys, so that the copier must read keys while
+     * they move.
+     */
+    private static List<Integer> busySlots(LocalServer primary) {
+        return CopySide.keys(primary, "[^f]*").stream()
+                .map(SlotHash::getSlot)
+                .distinct()
+                .sorted()
+                .limit(BUSY_SLOTS_PER_MOVE)
+                .toList();
+    }
+
+    /** Slots that go from one primary to another. */
+    record Move(LocalServer from, LocalServer to, List<Integer> slots) {}
+
+    private static Move chooseMove(CopySide side, int selector) {
+        List<LocalServer> primaries = side.deployment().primaries();
+        LocalServer from = primaries.get(selector % primaries.size());
+        LocalServer to = primaries.get((selector + 1 + selector % (primaries.size() - 1)) % primaries.size());
+        return new Move(from, to, side.restrictions() == null ? slotRange(from, selector) : busySlots(from));
+    }
+
+    String moveSlots(CopySide side, int selector) throws InterruptedException {
+        Move move = copiers.all().size() > 1 ? MemberFaults.chooseMove(side, selector) : chooseMove(side, selector);
+        for (int attempt = 1; ; attempt++) {
+            try {
+                side.deployment()
+                        .moveSlots(move.from(), move.to(), move.slots())
+                        .run();
+                return move.slots().size() + " slots of " + side.label(move.from()) + " to "
+                        + move.to().name();
+            } catch (LocalRedisException e) {
+                if (attempt == MAX_MOVE_ATTEMPTS) {
+                    throw e;
+                }
+                TimeUnit.MILLISECONDS.sleep(MOVE_RETRY_DELAY_MILLIS);
+            }
+        }
+    }
+}

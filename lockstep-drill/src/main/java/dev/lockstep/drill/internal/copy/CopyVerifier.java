@@ -1,0 +1,165 @@
+package dev.lockstep.drill.internal.copy;
+
+import dev.lockstep.drill.CopyResult.Judged;
+import dev.lockstep.drill.Verdict;
+import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
+import dev.lockstep.drill.internal.faults.Waiter;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.verify.Verify;
+import dev.lockstep.sync.verify.VerifyResult;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.TopologyException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Runs the checks of a copy drill after the last write, collects their findings, and derives the verdict. */
+final class CopyVerifier {
+    /* There are three independent checks: `Verify`, a comparison that reads both sides type by type through Lettuce, and the ledger (the
+     * writer's record of acknowledged writes). The ledger knows how much each counter has grown and which elements were pushed, so a bug
+     * that the other two share cannot fool it. It is not used where the source itself may have lost acknowledged writes. */
+
+    private static final Duration CONVERGENCE_TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration VERIFY_SETTLE_TIMEOUT = Duration.ofSeconds(10);
+    private static final int MAX_REPORTED_KEYS = 10_000;
+    private static final long MIN_SAMPLE_SIZE = 200;
+
+    /**
+     * On Redis 6.2 both the copier and this check compute an expiry as TTL plus clock time, and a busy server may stall between reading the
+     * two.
+     */
+    private static final long EXPIRY_TOLERANCE_MILLIS = 250;
+
+    private final CopySource source;
+    private final CopySide target;
+    private final Waiter waiter;
+    private final List<Judged> findings = new ArrayList<>();
+    private final List<String> inconclusiveReasons = new ArrayList<>();
+
+    CopyVerifier(CopySource source, CopySide target, Waiter waiter) {
+        this.source = source;
+        this.target = target;
+        this.waiter = waiter;
+    }
+
+    void add(Judged finding) {
+        findings.add(finding);
+    }
+
+    void markInconclusive(String reason) {
+        inconclusiveReasons.add(reason);
+    }
+
+    List<Judged> findings() {
+        return findings;
+    }
+
+    /**
+     * Reads both sides, and rereads the keys that differ until they are equal or the time is up.
+     *
+     * @return what the target holds
+     */
+    Map<String, KeyContent> compare() throws InterruptedException {
+        Map<String, KeyContent> inSource = new TreeMap<>(KeyspaceReader.readAll(source.side()));
+        Map<String, KeyContent> inTarget = new TreeMap<>(KeyspaceReader.readAll(target));
+        long checkedCount = inSource.size();
+        long toleranceMillis = source.side().supportsExpireTime() ? 0 : EXPIRY_TOLERANCE_MILLIS;
+        Map<String, String> differences = new TreeMap<>(CopyChecks.differences(inSource, inTarget, toleranceMillis));
+        waiter.tryAwait(
+                () -> {
+                    List<String> keys = List.copyOf(differences.keySet());
+                    Map<String, KeyContent> inSourceNow = KeyspaceReader.readKeys(source.side(), keys);
+                    Map<String, KeyContent> inTargetNow = KeyspaceReader.readKeys(target, keys);
+                    differences.clear();
+                    differences.putAll(CopyChecks.differences(inSourceNow, inTargetNow, toleranceMillis));
+                    inTarget.keySet().removeAll(keys);
+                    inTarget.putAll(inTargetNow);
+                    return differences.isEmpty();
+                },
+                CONVERGENCE_TIMEOUT);
+        add(CopyChecks.finding("keys that differ, read type by type", checkedCount, CopyChecks.sentences(differences)));
+        return inTarget;
+    }
+
+    /**
+     * Checks the target against the writer's ledger.
+     *
+     * @param inTarget what the target holds
+     */
+    void checkLedger(Map<String, KeyContent> inTarget) {
+        CopyLedger ledger = source.writer().ledger();
+        int pushedCount = ledger.pushed().size();
+        if (source.mayHaveLostWrites()) {
+            add(CopyChecks.finding(
+                    "elements that are there twice", pushedCount, CopyChecks.duplicateElements(inTarget)));
+            return;
+        }
+        List<String> wrongElements = CopyChecks.wrongElements(ledger.pushed(), ledger.possiblyPushed(), inTarget);
+        add(CopyChecks.finding("elements pushed that are not there exactly once", pushedCount, wrongElements));
+        List<String> wrongCounters = CopyChecks.sentences(CopyChecks.wrongCounters(ledger.counterTotals(), inTarget));
+        add(CopyChecks.finding(
+                "counters that have not grown by what was acknowledged",
+                ledger.counterTotals().size(),
+                wrongCounters));
+    }
+
+    /** Lets the monitor read the target a last time, and adds its finding. */
+    void checkValues(KnownValueMonitor monitor) {
+        monitor.poll(target.deployment().primary());
+        addMonitorFinding(monitor.finding());
+    }
+
+    /** Adds the finding of a monitor that kept reading the target during the drill. */
+    void addMonitorFinding(Judged finding) {
+        add(finding);
+        if (finding.judged() < MIN_SAMPLE_SIZE) {
+            markInconclusive("the reader saw only " + finding.judged() + " values at the target");
+        }
+    }
+
+    /** Runs {@code lockstep verify}. */
+    void verify() throws InterruptedException {
+        try {
+            VerifyResult result = Verify.between(
+                            Deployment.parse(source.side().deployment().uri()),
+                            Deployment.parse(target.deployment().uri()))
+                    .patience(VERIFY_SETTLE_TIMEOUT)
+                    .named(MAX_REPORTED_KEYS)
+                    .run();
+            List<String> evidence = new ArrayList<>(result.functions());
+            result.differences().forEach(difference -> evidence.add(difference.key() + ": " + difference.findings()));
+            add(new Judged(
+                    "keys that differ for lockstep verify",
+                    result.keys(),
+                    result.differing() + result.functions().size(),
+                    CopyChecks.limitEvidence(evidence)));
+            if (result.unsettled() > 0) {
+                markInconclusive("lockstep verify could not settle " + result.unsettled() + " keys, such as "
+                        + result.unsettledKeys().get(0));
+            }
+            inconclusiveReasons.addAll(result.doubts());
+        } catch (TopologyException | SyncException e) {
+            markInconclusive("lockstep verify failed: " + e.getMessage());
+        }
+    }
+
+    Verdict verdict() {
+        List<String> invalidReasons = findings.stream()
+                .filter(finding -> finding.found() > 0)
+                .map(finding -> finding.found() + " " + finding.label()
+                        + (finding.evidence().isEmpty()
+                                ? ""
+                                : ", such as: " + finding.evidence().get(0)))
+                .toList();
+        if (!invalidReasons.isEmpty()) {
+            return new Verdict(Verdict.Kind.INVALID, invalidReasons);
+        }
+        if (source.acknowledgedCount() < MIN_SAMPLE_SIZE) {
+            markInconclusive("only " + source.acknowledgedCount() + " writes were acknowledged");
+        }
+        return new Verdict(
+                inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);
+    }
+}

@@ -1,0 +1,102 @@
+package dev.lockstep.drill.internal.copy;
+
+import dev.lockstep.drill.CopyResult;
+import dev.lockstep.drill.internal.faults.Daemons;
+import dev.lockstep.local.LocalRedisException;
+import dev.lockstep.local.LocalServer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * Generates writes with predictable values for the source of a copy drill, and keeps reading those keys at the target to check that it
+ * never shows a value that the source did not have. Thread-safe.
+ */
+final class KnownValueMonitor implements AutoCloseable {
+    /* Write number n makes the list `witness:(n mod KEYS)` hold n twice. Between the commands of its script the list has one element,
+     * which nobody can see at the source. A batch of the writer has fewer of these writes than there are keys, so the values of one
+     * key only grow, even if a cluster redirects some writes. */
+
+    static final int KEYS = 100;
+
+    private static final String PREFIX = "witness:";
+    private static final long POLL_INTERVAL_MILLIS = 20;
+    private static final String WRITE_SCRIPT = "redis.call('DEL', KEYS[1]) redis.call('RPUSH', KEYS[1], ARGV[1])"
+            + " return redis.call('RPUSH', KEYS[1], ARGV[1])";
+    private static final String READ_ALL_SCRIPT = "local all = {} for i = 1, " + KEYS + " do"
+            + " local list = redis.pcall('LRANGE', '" + PREFIX + "' .. (i - 1), 0, -1)"
+            + " all[i] = list.err or table.concat(list, ' ') end return all";
+
+    private final boolean mayRollBack;
+    private final AtomicLong writeCount = new AtomicLong();
+    private final ScheduledExecutorService reader =
+            Executors.newSingleThreadScheduledExecutor(task -> Daemons.create("drill-reader", task));
+    private final String[] lastValues = new String[KEYS];
+    private final long[] latestWriteNumbers = new long[KEYS];
+    private final List<String> violations = new ArrayList<>();
+    private long checkedCount;
+
+    /** @param mayRollBack whether the source itself may return to older values, as it does in a failover */
+    KnownValueMonitor(boolean mayRollBack) {
+        this.mayRollBack = mayRollBack;
+        Arrays.fill(lastValues, "");
+    }
+
+    /** The next write for the source. */
+    CopyWrite nextWrite() {
+        long number = writeCount.incrementAndGet();
+        return CopyWrite.of("EVAL")
+                .args(WRITE_SCRIPT, 1)
+                .key(PREFIX + number % KEYS)
+                .args(number);
+    }
+
+    /** Keeps reading the target on its own thread, until {@link #close}. */
+    void start(LocalServer target) {
+        var unused = reader.scheduleWithFixedDelay(() -> poll(target), 0, POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    /** Reads all keys once. */
+    synchronized void poll(LocalServer target) {
+        try {
+            if (target.command("EVAL", READ_ALL_SCRIPT, "0") instanceof List<?> values) {
+                for (int key = 0; key < values.size(); key++) {
+                    checkValue(key, String.valueOf(values.get(key)));
+                }
+            }
+        } catch (LocalRedisException e) {
+            // A busy target may not answer in time. Too few reads make the verdict UNKNOWN.
+        }
+    }
+
+    /** @param value the list's elements with spaces between them; empty if the key is missing */
+    synchronized void checkValue(int key, String value) {
+        boolean isNew = !value.isEmpty() && !value.equals(lastValues[key]);
+        lastValues[key] = value;
+        if (!isNew) {
+            return;
+        }
+        checkedCount++;
+        long number = value.matches("(\\d{1,18}) \\1") ? Long.parseLong(value.substring(value.indexOf(' ') + 1)) : 0;
+        if (number == 0 || number % KEYS != key || number > writeCount.get()) {
+            violations.add(PREFIX + key + " was [" + value + "] in the target, and never in the source");
+        } else if (number < latestWriteNumbers[key] && !mayRollBack) {
+            violations.add(PREFIX + key + " went back from write " + latestWriteNumbers[key] + " to write " + number);
+        } else {
+            latestWriteNumbers[key] = number;
+        }
+    }
+
+    synchronized CopyResult.Judged finding() {
+        return CopyChecks.finding("values read at the target that the source did not have", checkedCount, violations);
+    }
+
+    @Override
+    public void close() {
+        reader.shutdownNow();
+    }
+}

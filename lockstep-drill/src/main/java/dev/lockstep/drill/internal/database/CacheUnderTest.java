@@ -1,0 +1,133 @@
+package dev.lockstep.drill.internal.database;
+
+import dev.lockstep.drill.DatabaseSetup;
+import dev.lockstep.drill.internal.report.Formats;
+import dev.lockstep.readthrough.Agreement;
+import dev.lockstep.readthrough.CacheSpec;
+import java.io.Serializable;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * The definition of one caching strategy that a database drill tests.
+ *
+ * @param promise the consistency guarantee that is checked
+ * @param isControl whether it runs only for comparison, so that its verdict does not count for the drill
+ * @param settings its settings, one line each
+ */
+record CacheUnderTest(
+        String name, Promise promise, boolean isControl, List<String> settings, CacheAdapter.Connector connector)
+        implements Serializable {
+
+    /** The moment from which a read must see a commit. */
+    enum Promise {
+        /** From when the commit has returned. */
+        SINCE_COMMIT,
+        /** From when the writer has notified the cache, and the lease of a near cache has run out. */
+        SINCE_NOTIFIED,
+        /** From when the staleness bound has passed since the commit. */
+        AFTER_BOUND;
+
+        long visibleFromNanos(CacheHistory.Commit commit) {
+            if (this == AFTER_BOUND && commit.endedNanos() != CacheHistory.NEVER) {
+                return commit.endedNanos() + LogFollowingAdapter.STALENESS_BOUND.toNanos();
+            }
+            if (this != SINCE_NOTIFIED) {
+                return commit.endedNanos();
+            }
+            boolean nearCached =
+                    commit.notifiedNanos() != CacheHistory.NEVER && CacheKind.of(commit.row()) == CacheKind.NEAR;
+            return commit.notifiedNanos() + (nearCached ? CacheKind.NEAR_CACHE_LEASE.toNanos() : 0);
+        }
+    }
+
+    static final String NEVER_OLDER = "never older";
+    static final String SOON_EQUAL = "soon equal";
+    static final String EVICT = "evict after commit";
+    static final String DELETE_TWICE = "delayed double delete";
+
+    /** Writers without a cache, which are the baseline for the writers of the caches. */
+    static final CacheUnderTest NONE =
+            new CacheUnderTest("no cache", Promise.SINCE_COMMIT, true, List.of(), setup -> new NoCacheAdapter());
+
+    /** A cache that is invalidated by following the database's replication log. */
+    static final CacheUnderTest FOLLOWED = new CacheUnderTest(
+            "followed",
+            Promise.AFTER_BOUND,
+            false,
+            settings("writers tell nobody", LogFollowingAdapter::spec),
+            LogFollowingAdapter::connect);
+
+    /** The caches that a drill with this setup runs, Lockstep's first. */
+    static List<CacheUnderTest> of(DatabaseSetup setup) {
+        Stream<CacheUnderTest> selected =
+                all().stream().filter(cache -> cache.isControl() ? setup.controls() : !setup.follow());
+        return (setup.follow() ? Stream.concat(Stream.of(FOLLOWED), selected) : selected).toList();
+    }
+
+    /** Both of Lockstep's consistency levels, and both controls. */
+    static List<CacheUnderTest> all() {
+        return List.of(
+                new CacheUnderTest(
+                        NEVER_OLDER,
+                        Promise.SINCE_COMMIT,
+                        false,
+                        settings("Changes.beforeCommit(…) before the commit", Agreement.NEVER_OLDER),
+                        setup -> ReadThroughAdapter.connect(setup, Agreement.NEVER_OLDER)),
+                new CacheUnderTest(
+                        SOON_EQUAL,
+                        Promise.SINCE_NOTIFIED,
+                        false,
+                        settings("Changes.afterCommit() after the commit", Agreement.SOON_EQUAL),
+                        setup -> ReadThroughAdapter.connect(setup, Agreement.SOON_EQUAL)),
+                new CacheUnderTest(
+                        EVICT,
+                        Promise.SINCE_COMMIT,
+                        true,
+                        List.of(
+                                "GET, else load and SETEX",
+                                "DEL after the commit, repeated until it was answered",
+                                lettuceDescription()),
+                        setup -> new CacheAsideAdapter(setup, false)),
+                new CacheUnderTest(
+                        DELETE_TWICE,
+                        Promise.SINCE_COMMIT,
+                        true,
+                        List.of(
+                                "GET, else load and SETEX",
+                                "DEL before the commit, after it, and again " + CacheAsideAdapter.DELAYED_DELETE_MILLIS
+                                        + " ms later, each repeated until it was answered",
+                                lettuceDescription()),
+                        setup -> new CacheAsideAdapter(setup, true)));
+    }
+
+    private static List<String> settings(String writerDescription, Agreement agreement) {
+        return settings(writerDescription, kind -> ReadThroughAdapter.spec(agreement, kind));
+    }
+
+    private static List<String> settings(String writerDescription, Function<CacheKind, CacheSpec<String>> specs) {
+        Stream<String> caches = Arrays.stream(CacheKind.values())
+                .map(kind -> kind.filterRows(ItemTable.ALL_ROWS).size() + " rows: " + specs.apply(kind));
+        return Stream.concat(Stream.of(writerDescription), caches).toList();
+    }
+
+    /** The database rows of this cache. */
+    ItemTable table(int cacheIndex, boolean isMysql) {
+        return new ItemTable(cacheIndex, isMysql, isFollowed() ? ItemTable.FOLLOWED_TABLE : "item");
+    }
+
+    boolean isFollowed() {
+        return promise == Promise.AFTER_BOUND;
+    }
+
+    private static String lettuceDescription() {
+        return "plain Lettuce, timeout " + Formats.duration(CacheAsideAdapter.TIMEOUT);
+    }
+
+    /** The prefix of the cache's keys. */
+    String prefix() {
+        return name.replace(' ', '-');
+    }
+}

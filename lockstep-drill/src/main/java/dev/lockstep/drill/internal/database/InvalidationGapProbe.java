@@ -1,0 +1,72 @@
+package dev.lockstep.drill.internal.database;
+
+import dev.lockstep.drill.internal.database.CacheHistory.InvalidationGap;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.ScriptOutputType;
+import io.lettuce.core.api.sync.RedisCommands;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongSupplier;
+
+/**
+ * Measures the invalidation gaps of one process at one shard: the periods in which a Redis failover may have lost cache invalidations that
+ * the client has not resent yet. It repeatedly writes a timestamp to a key, on the connection that carries the invalidations.
+ *
+ * <p>A gap begins at the last timestamp that the new primary has: replication keeps the order, so it has all earlier invalidations too. It
+ * ends with that primary's first reply, because the client resends what was lost before it delivers any reply. Thread-safe.
+ */
+final class InvalidationGapProbe {
+
+    /**
+     * Writes the timestamp ARGV[2] to KEYS[1] only if the replication ID is ARGV[1], so the last timestamp that survived a failover is kept
+     * even if a reply gets lost. Returns the replication ID and the stored timestamp.
+     */
+    private static final String HEARTBEAT_SCRIPT = """
+            local history = string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)')
+            if history == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end
+            return {history, redis.call('GET', KEYS[1]) or ''}
+            """;
+
+    private final RedisCommands<String, String> redis;
+    private final String key;
+    private final LongSupplier nanoClock;
+    private final List<InvalidationGap> gaps = new ArrayList<>();
+    private String replicationId = "";
+    /** When the last heartbeat that got a reply was sent. */
+    private long lastSentNanos;
+
+    /** @param key a key that only this probe uses, in a slot that does not move */
+    InvalidationGapProbe(RedisCommands<String, String> redis, String key, LongSupplier nanoClock) {
+        this.redis = redis;
+        this.key = key;
+        this.nanoClock = nanoClock;
+    }
+
+    /** Returns whether Redis has replied. */
+    synchronized boolean sendHeartbeat() {
+        long nowNanos = nanoClock.getAsLong();
+        List<String> reply;
+        try {
+            reply = redis.eval(
+                    HEARTBEAT_SCRIPT,
+                    ScriptOutputType.MULTI,
+                    new String[] {key},
+                    replicationId,
+                    Long.toString(nowNanos));
+        } catch (RedisException e) {
+            return false;
+        }
+        if (!replicationId.isEmpty() && !replicationId.equals(reply.get(0))) {
+            // A primary without the key has come back empty, so it has no older values either.
+            gaps.add(new InvalidationGap(
+                    reply.get(1).isEmpty() ? lastSentNanos : Long.parseLong(reply.get(1)), nanoClock.getAsLong()));
+        }
+        replicationId = reply.get(0);
+        lastSentNanos = nowNanos;
+        return true;
+    }
+
+    synchronized List<InvalidationGap> gaps() {
+        return List.copyOf(gaps);
+    }
+}

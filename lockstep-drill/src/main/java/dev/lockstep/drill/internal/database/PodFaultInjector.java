@@ -1,0 +1,93 @@
+package dev.lockstep.drill.internal.database;
+
+import dev.lockstep.drill.DatabaseFault;
+import dev.lockstep.drill.DrillListener;
+import dev.lockstep.drill.PodFault;
+import dev.lockstep.drill.internal.database.DatabaseFaultTable.Context;
+import dev.lockstep.drill.internal.database.DatabasePlan.PodStep;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Injects the faults of single pods (child JVMs that use the caches), one at a time, in parallel with the Redis faults.
+ *
+ * <p>The first comes before any other fault, and cuts one pod off from Redis. Its writers must then disable the cache through the database,
+ * and wait before they commit, because the other pod still gets hits. A read burst in the other pod tests that they do. During a Redis
+ * fault, both pods would lose their hits at once.
+ */
+final class PodFaultInjector implements AutoCloseable {
+
+    private record ActiveFault(PodStep step, long startNanos, Runnable heal) {}
+
+    private final Deque<PodStep> pendingSteps;
+    private final Context context;
+    private final DrillListener listener;
+    private final List<PodFault> faults = new ArrayList<>();
+    private @Nullable ActiveFault running;
+    /** Null unless a read burst is running. */
+    private @Nullable Long readBurstStartNanos;
+
+    PodFaultInjector(DatabasePlan plan, Context context, DrillListener listener) {
+        this.pendingSteps = new ArrayDeque<>(plan.podSteps());
+        this.context = context;
+        this.listener = listener;
+    }
+
+    /** Call this many times a second. */
+    void tick() {
+        long nowNanos = context.nanoClock().getAsLong();
+        if (running != null) {
+            if (nowNanos >= running.startNanos() + running.step().durationNanos()) {
+                close();
+            }
+        } else if (!pendingSteps.isEmpty() && prepareAndCheckDue(pendingSteps.element(), nowNanos)) {
+            PodStep step = pendingSteps.remove();
+            listener.onFault(nowNanos, "pod " + step.pod() + " " + DatabaseFaultTable.description(step.kind()));
+            running = new ActiveFault(
+                    step, nowNanos, DatabaseFaultTable.of(step.kind()).action().inject(context, step.pod()));
+        }
+    }
+
+    /** Returns whether the step is due. Ahead of a cut from Redis, starts the read burst in the other pods. */
+    private boolean prepareAndCheckDue(PodStep step, long nowNanos) {
+        if (step.kind() != DatabaseFault.CUT_POD_REDIS) {
+            return nowNanos >= step.atNanos();
+        }
+        if (readBurstStartNanos == null && nowNanos >= step.atNanos() - DatabasePlan.READ_BURST_LEAD_NANOS) {
+            context.pods().setReadBurstExcept(step.pod(), true);
+            readBurstStartNanos = nowNanos;
+        }
+        return readBurstStartNanos != null && nowNanos >= readBurstStartNanos + DatabasePlan.READ_BURST_LEAD_NANOS;
+    }
+
+    boolean isDone() {
+        return running == null && pendingSteps.isEmpty();
+    }
+
+    /** The faults that are over. */
+    List<PodFault> faults() {
+        return faults;
+    }
+
+    /** Heals the running fault. */
+    @Override
+    public void close() {
+        ActiveFault active = running;
+        running = null;
+        if (active != null) {
+            if (readBurstStartNanos != null) {
+                context.pods().setReadBurstExcept(active.step().pod(), false);
+                readBurstStartNanos = null;
+            }
+            active.heal().run();
+            faults.add(new PodFault(
+                    active.step().kind(),
+                    active.step().pod(),
+                    active.startNanos(),
+                    context.nanoClock().getAsLong()));
+        }
+    }
+}

@@ -1,0 +1,131 @@
+package dev.lockstep.drill.internal.database;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.readthrough.Agreement;
+import dev.lockstep.readthrough.CacheSpec;
+import dev.lockstep.readthrough.CachedDatabase;
+import dev.lockstep.readthrough.Changes;
+import dev.lockstep.readthrough.ReadThrough;
+import dev.lockstep.readthrough.ValueCodec;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.api.sync.RedisCommands;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The database drill's adapter for Lockstep's caches: a {@link ReadThrough} of each {@link CacheKind}, used as documented. The
+ * {@link Agreement} is their consistency level.
+ */
+class ReadThroughAdapter implements CacheAdapter {
+    private static final long RETRY_DELAY_MILLIS = 20;
+
+    private final Lockstep redis;
+    final Map<CacheKind, ReadThrough<Integer, String>> caches = new EnumMap<>(CacheKind.class);
+
+    ReadThroughAdapter(ProcessSetup setup, Agreement agreement) throws SQLException {
+        this(setup, kind -> spec(agreement, kind));
+    }
+
+    ReadThroughAdapter(ProcessSetup setup, Function<CacheKind, CacheSpec<String>> specs) throws SQLException {
+        redis = Lockstep.builder(setup.redisUri())
+                .clientResources(setup.resources())
+                .connect();
+        CachedDatabase database = CachedDatabase.of(redis, setup.pool());
+        database.followAs(setup.logUrl(), null, null);
+        for (CacheKind kind : CacheKind.values()) {
+            caches.put(kind, database.cache(kind.cacheName(setup.keyPrefix()), setup.loader(), specs.apply(kind)));
+        }
+    }
+
+    static CacheAdapter connect(ProcessSetup setup, Agreement agreement) throws Exception {
+        return setup.olderRelease() == null
+                ? new ReadThroughAdapter(setup, agreement)
+                : new OlderReleaseAdapter(setup.olderRelease(), setup, agreement);
+    }
+
+    static CacheSpec<String> spec(Agreement agreement, CacheKind kind) {
+        CacheSpec<String> plain = CacheSpec.of(ValueCodec.text()).agreement(agreement);
+        return switch (kind) {
+            case PLAIN -> plain;
+            case NEAR -> plain.near(CacheKind.NEAR_ENTRIES, CacheKind.NEAR_CACHE_LEASE);
+            case REFRESHED -> plain.expiry(CacheKind.EXPIRY).refreshAhead(CacheKind.REFRESH_AHEAD);
+        };
+    }
+
+    private ReadThrough<Integer, String> cacheOf(int row) {
+        return Objects.requireNonNull(caches.get(CacheKind.of(row)));
+    }
+
+    @Override
+    public @Nullable String get(int row) {
+        return cacheOf(row).get(row);
+    }
+
+    @Override
+    public Map<Integer, String> getAll(List<Integer> rows) {
+        return cacheOf(rows.get(0)).getAll(rows);
+    }
+
+    @Override
+    public void beforeCommit(Connection transaction, ChangedRows changed) throws Exception {
+        changes(changed).beforeCommit(transaction);
+    }
+
+    @Override
+    public void afterCommit(ChangedRows changed) throws Exception {
+        retryUntilAccepted(() -> {
+            changes(changed).afterCommit();
+            return changed;
+        });
+    }
+
+    private Changes changes(ChangedRows changed) {
+        Changes changes = new Changes();
+        caches.forEach((kind, cache) -> {
+            if (changed.clearAll()) {
+                changes.addAll(cache);
+            } else {
+                changes.add(cache, kind.filterRows(changed.rows()));
+            }
+        });
+        return changes;
+    }
+
+    /** Retries an invalidation until Redis accepts it, as an application would. */
+    static void retryUntilAccepted(Callable<?> invalidation) throws Exception {
+        while (true) {
+            try {
+                invalidation.call();
+                return;
+            } catch (RedisException e) {
+                TimeUnit.MILLISECONDS.sleep(RETRY_DELAY_MILLIS);
+            }
+        }
+    }
+
+    @Override
+    public Counts counts() {
+        return caches.values().stream()
+                .map(ReadThrough::stats)
+                .map(stats -> new Counts(stats.hits(), stats.nearHits(), stats.refreshes()))
+                .reduce(Counts.NONE, Counts::plus);
+    }
+
+    @Override
+    public long replicaLoadCount() {
+        return caches.values().stream().mapToLong(ReadThrough::replicaAnswers).sum();
+    }
+
+    @Override
+    public RedisCommands<String, String> redis() {
+        return redis.primary().sync();
+    }
+}

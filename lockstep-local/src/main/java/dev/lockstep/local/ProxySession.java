@@ -1,0 +1,268 @@
+package dev.lockstep.local;
+
+import java.net.ProtocolException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The protocol state of one client connection through a simulated Redis proxy or managed service. It matches replies to requests, rewrites
+ * both according to the {@link EndpointRules}, and tracks the connection state that must be replayed on another server. It does no I/O.
+ */
+final class ProxySession {
+    /**
+     * Sent instead of a refused command. The server's own error keeps the refusal's place among the replies, and aborts an open transaction
+     * as any unknown command does.
+     */
+    private static final Request UNKNOWN_COMMAND = Request.of("refused-by-the-endpoint");
+
+    private static final Set<String> CONNECTION_STATE_COMMANDS =
+            Set.of("SELECT", "READONLY", "READWRITE", "CLIENT SETNAME", "CLIENT TRACKING");
+
+    /**
+     * A request that awaits its reply.
+     *
+     * @param refusal the error that replaces the reply; null if the command is allowed
+     * @param internal whether the proxy itself sent it, so that the client must not see the reply
+     */
+    private record PendingRequest(Request request, @Nullable Frame refusal, boolean internal) {}
+
+    private final EndpointRules rules;
+    private final Consumer<Frame> toClient;
+    private final Consumer<Frame> toServer;
+    private final ArrayDeque<PendingRequest> pending = new ArrayDeque<>();
+    private final Subscriptions subscriptions = new Subscriptions();
+    private final Map<String, Request> authCommands = new LinkedHashMap<>();
+    private final Map<String, Request> stateCommands = new LinkedHashMap<>();
+    private int subscriptionConfirmations;
+    private boolean repliesOff;
+    private boolean skipNextReply;
+    private String clientId = "";
+    private boolean acceptingRequests = true;
+
+    /** The MULTI that was sent last, until EXEC or DISCARD is sent. */
+    private @Nullable Request multi;
+    /** What the server has queued since it confirmed MULTI. */
+    private @Nullable List<Request> queued;
+
+    private boolean watching;
+    private boolean watchLost;
+
+    ProxySession(EndpointRules rules, Consumer<Frame> toClient, Consumer<Frame> toServer) {
+        this.rules = rules;
+        this.toClient = toClient;
+        this.toServer = toServer;
+    }
+
+    boolean isAcceptingRequests() {
+        return acceptingRequests;
+    }
+
+    boolean shouldClose() {
+        return !acceptingRequests && pending.isEmpty();
+    }
+
+    boolean isSubscribed() {
+        return subscriptions.hasAny();
+    }
+
+    /** The current server's reply to CLIENT ID; empty if that was not sent. */
+    String clientId() {
+        return clientId;
+    }
+
+    /** Handles a request from the client. Returns whether it was forwarded to the server. */
+    boolean onRequest(Request request) {
+        if (rules.closesAt(request)) {
+            acceptingRequests = false;
+            return false;
+        }
+        Frame refusal = rules.refusalOf(request);
+        Request sent = refusal == null ? request : UNKNOWN_COMMAND;
+        if (trackReplyMode(sent)) {
+            pending.add(new PendingRequest(sent, refusal, false));
+        }
+        toServer.accept(sent.frame());
+        trackSentCommand(sent);
+        return refusal == null;
+    }
+
+    /** Answers invalid RESP as a server does, after all earlier requests, and accepts no more. */
+    void onProtocolError(ProtocolException problem) {
+        pending.add(
+                new PendingRequest(UNKNOWN_COMMAND, Frame.error("ERR Protocol error: " + problem.getMessage()), false));
+        toServer.accept(UNKNOWN_COMMAND.frame());
+        acceptingRequests = false;
+    }
+
+    /** Tracks CLIENT REPLY, and returns whether the server will reply to this request. */
+    private boolean trackReplyMode(Request request) {
+        boolean skipped = skipNextReply;
+        String mode = request.nameWithSubcommand().equals("CLIENT REPLY") ? request.keyword(2) : "";
+        skipNextReply = mode.equals("SKIP");
+        if (mode.equals("ON") || request.name().equals("RESET")) {
+            repliesOff = false;
+            return true;
+        }
+        repliesOff |= mode.equals("OFF");
+        return !repliesOff && !skipped && !skipNextReply;
+    }
+
+    private void trackSentCommand(Request request) {
+        switch (request.name()) {
+            case "QUIT" -> acceptingRequests = false;
+            case "WATCH" -> watching = true;
+            case "MULTI" -> {
+                multi = multi == null ? request : multi;
+                if (watchLost) {
+                    sendInternal(UNKNOWN_COMMAND); // the WATCH was lost with the old server, so EXEC must fail
+                }
+            }
+            case "EXEC", "DISCARD" -> endTransactionIf(multi != null);
+            case "UNWATCH" -> endTransactionIf(multi == null); // after MULTI it is only queued
+            case "RESET" -> endTransactionIf(true);
+            default -> {}
+        }
+    }
+
+    private void endTransactionIf(boolean ends) {
+        if (ends) {
+            multi = null;
+            watching = false;
+            watchLost = false;
+        }
+    }
+
+    private void sendInternal(Request request) {
+        if (!repliesOff) {
+            pending.add(new PendingRequest(request, null, true));
+        }
+        toServer.accept(request.frame());
+    }
+
+    /** Handles a reply or a push from the server. */
+    void onReply(Frame frame) throws ProtocolException {
+        PendingRequest head = pending.peek();
+        String pushType = subscriptions.trackPush(
+                frame, head == null ? "" : head.request().name());
+        if (head == null
+                || !(pushType.isEmpty() || pushType.equals(head.request().name()))) {
+            toClient.accept(frame);
+            return;
+        }
+        if (pushType.isEmpty() || subscriptions.isFullyConfirmed(head.request(), ++subscriptionConfirmations)) {
+            pending.remove();
+            subscriptionConfirmations = 0;
+        }
+        if (head.internal()) {
+            if (frame.isError() && !head.request().equals(UNKNOWN_COMMAND)) {
+                closeSession(); // or the client would continue without its login, its database or its subscriptions
+            }
+            return;
+        }
+        toClient.accept(head.refusal() != null ? head.refusal() : processReply(head.request(), frame));
+        if (rules.closesAfter(frame)) {
+            closeSession();
+        }
+    }
+
+    private void closeSession() {
+        acceptingRequests = false;
+        pending.clear();
+    }
+
+    @SuppressWarnings("ReferenceEquality") // a later MULTI is equal, but another transaction
+    private Frame processReply(Request request, Frame frame) throws ProtocolException {
+        List<Request> transaction = queued;
+        if (transaction != null && frame.wire().equals("+QUEUED\r\n")) {
+            transaction.add(request);
+            return frame;
+        }
+        if (request.name().equals("EXEC") || request.name().equals("DISCARD")) {
+            queued = null;
+            return transaction == null ? frame : processExecReply(transaction, frame);
+        }
+        if (!frame.isError()) {
+            trackSuccessfulCommand(request, frame);
+            return rules.rewriteReply(request, frame);
+        }
+        if (request == multi) {
+            multi = null;
+        }
+        return frame;
+    }
+
+    private Frame processExecReply(List<Request> transaction, Frame frame) throws ProtocolException {
+        List<Frame> results = frame.elements();
+        if (results.isEmpty() || results.size() != transaction.size()) {
+            return frame;
+        }
+        for (int i = 0; i < results.size(); i++) {
+            results.set(i, processReply(transaction.get(i), results.get(i)));
+        }
+        return Frame.array(results);
+    }
+
+    private void trackSuccessfulCommand(Request request, Frame frame) {
+        String name = request.name().equals("CLIENT") ? request.nameWithSubcommand() : request.name();
+        switch (name) {
+            case "MULTI" -> queued = new ArrayList<>();
+            case "CLIENT ID" -> clientId = frame.text();
+            // A HELLO without a password must not replace one that has it.
+            case "AUTH", "HELLO" -> putLast(authCommands, name + request.args().size(), request);
+            case "RESET" -> {
+                queued = null;
+                authCommands.clear();
+                stateCommands.clear();
+                subscriptions.clear();
+            }
+            default -> {
+                if (CONNECTION_STATE_COMMANDS.contains(name)) {
+                    putLast(stateCommands, name, request);
+                }
+            }
+        }
+    }
+
+    private static void putLast(Map<String, Request> requests, String key, Request request) {
+        requests.remove(key);
+        requests.put(key, request);
+    }
+
+    /** The server is gone or was replaced: each request in flight gets the proxy's error, whether it has run or not. */
+    void onServerLost() {
+        for (PendingRequest lost : pending) {
+            if (!lost.internal()) {
+                toClient.accept(lost.refusal() != null ? lost.refusal() : rules.upstreamError());
+            }
+        }
+        pending.clear();
+        subscriptionConfirmations = 0;
+        queued = null;
+        clientId = "";
+        watchLost = watching;
+    }
+
+    /** Replays the client's connection state on a new server connection. */
+    void onServerConnected() {
+        boolean repliesWereOff = repliesOff;
+        repliesOff = false;
+        authCommands.values().forEach(this::sendInternal);
+        stateCommands.values().forEach(this::sendInternal);
+        subscriptions.resubscribeCommands().forEach(this::sendInternal);
+        if (repliesWereOff || skipNextReply) {
+            toServer.accept(Frame.command("CLIENT", "REPLY", repliesWereOff ? "OFF" : "SKIP"));
+            repliesOff = repliesWereOff;
+        }
+        if (multi != null) {
+            // The start of the transaction is lost, so its rest must not run either.
+            sendInternal(multi);
+            sendInternal(UNKNOWN_COMMAND);
+        }
+    }
+}

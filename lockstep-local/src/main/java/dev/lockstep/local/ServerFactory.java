@@ -1,0 +1,293 @@
+package dev.lockstep.local;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates and starts the servers of one local test deployment, each with its ports, configuration file and proxy. It owns what they share:
+ * the folder, the certificates and the port reservations.
+ */
+final class ServerFactory implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ServerFactory.class);
+    private static final int MAX_PORT_ATTEMPTS = 5;
+
+    private final LocalRedis settings;
+    private final ServerBinary binary;
+    private final Path folder;
+    private final ProcessReaper reaper;
+    private final List<PortLease> leases = new CopyOnWriteArrayList<>();
+    private final @Nullable Network network;
+    private @Nullable Certificates certificates;
+
+    ServerFactory(LocalRedis settings, ServerBinary binary, Path folder) {
+        this.settings = settings;
+        this.binary = binary;
+        this.folder = folder;
+        this.network = settings.links ? new Network() : null;
+        this.reaper = new ProcessReaper(folder, settings.dir == null);
+    }
+
+    /** Creates the folder and everything else that the first server needs. */
+    void open() {
+        leaseFixedPorts();
+        try {
+            reaper.makeFolder();
+        } catch (IOException e) {
+            throw new LocalRedisException("Cannot make the folder " + folder, e);
+        }
+        if (settings.sentinelOwner != null) {
+            certificates = settings.sentinelOwner.certificates(); // the Sentinels trust no other authority
+        } else if (settings.tls) {
+            certificates = Certificates.createIn(folder.resolve("tls"));
+        }
+    }
+
+    /** Reserves these first, or a server that starts earlier could pick one of them as its free port. */
+    private void leaseFixedPorts() {
+        int count = settings.isCluster() ? settings.shards * (1 + settings.replicas) : Math.max(1, settings.sentinels);
+        for (int i = 0; settings.port != 0 && i < count; i++) {
+            lease(settings.port + i);
+        }
+    }
+
+    LocalServer startNode(String name, int fixedPort, @Nullable LocalServer primary, Deadline deadline) {
+        return startServer(name, fixedPort, deadline, ports -> nodeConf(name, ports, primary));
+    }
+
+    LocalServer startSentinel(String name, int fixedPort, LocalServer primary, Deadline deadline) {
+        return startServer(name, fixedPort, deadline, ports -> sentinelConf(name, ports, primary));
+    }
+
+    /** Tries another port if a different process takes the free one first. */
+    private LocalServer startServer(
+            String name, int fixedPort, Deadline deadline, Function<Ports, ServerConfig> confForPorts) {
+        for (int attempt = 1; ; attempt++) {
+            LocalServer server = newServer(name, fixedPort, confForPorts);
+            try {
+                server.start(deadline);
+                return server;
+            } catch (LocalRedisException e) {
+                String log = server.logTail(20);
+                if (log.contains("Dynamic loading not supported")) {
+                    throw new LocalRedisException(
+                            binary.path() + " (" + binary.version()
+                                    + ") is linked statically, as the server that comes along"
+                                    + " is, and loads no modules. Name an installed redis-server or valkey-server with"
+                                    + " serverBin (--server-bin).",
+                            e);
+                }
+                if (log.contains("tls-port") && log.contains("Bad directive")) {
+                    throw new LocalRedisException(
+                            binary.path() + " (" + binary.version() + ") was built without TLS."
+                                    + " Name a redis-server with TLS as serverBin (--server-bin).",
+                            e);
+                }
+                boolean portLost = fixedPort == 0 && log.contains("Address already in use");
+                if (!portLost || attempt == MAX_PORT_ATTEMPTS) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private LocalServer newServer(String name, int fixedPort, Function<Ports, ServerConfig> confForPorts) {
+        boolean sentinel = name.startsWith("sentinel");
+        Ports ports = allocatePorts(name, fixedPort);
+        Login login = sentinel ? settings.sentinelLogin() : settings.login();
+        Endpoint endpoint =
+                new Endpoint(ports.direct(), login, certificates == null ? null : certificates.socketFactory());
+        boolean fastPolling = sentinel && settings.quickDemotion && !binary.isBefore7();
+        List<List<String>> afterStart = fastPolling ? List.of(Sentinels.FAST_POLLING) : List.of();
+        ServerSpec spec =
+                new ServerSpec(name, ports, endpoint, folder.resolve(name), confForPorts.apply(ports), afterStart);
+        return new LocalServer(spec, binary, reaper, createProxies(name, ports));
+    }
+
+    private Ports allocatePorts(String name, int fixedPort) {
+        if (settings.isCluster() && binary.isBefore7()) {
+            int direct = leaseWithBus(network == null ? fixedPort : 0);
+            int directBus = direct + PortLease.BUS_PORT_OFFSET;
+            return network == null
+                    ? new Ports(direct, direct, directBus, directBus)
+                    : new Ports(lease(fixedPort), direct, lease(0), directBus);
+        }
+        int announced = fixedPort == 0 ? leasePreviousPort(name) : lease(fixedPort);
+        int direct = network == null ? announced : lease(0);
+        if (!settings.isCluster()) {
+            return new Ports(announced, direct, 0, 0);
+        }
+        int announcedBus = lease(0);
+        return new Ports(announced, direct, announcedBus, network == null ? announcedBus : lease(0));
+    }
+
+    private int leasePreviousPort(String name) {
+        Integer previousPort = settings.previousPorts.remove(name);
+        if (previousPort != null) {
+            try {
+                return lease(previousPort);
+            } catch (LocalRedisException e) {
+                LOG.debug("{} gets another port than the one before it", name, e);
+            }
+        }
+        return lease(0);
+    }
+
+    private int leaseWithBus(int fixedPort) {
+        List<PortLease> both = PortLease.withBus(fixedPort);
+        leases.addAll(both);
+        return both.get(0).port();
+    }
+
+    private List<NodeProxy> createProxies(String name, Ports ports) {
+        if (network == null) {
+            return List.of();
+        }
+        NodeProxy data = network.createProxy(name, name, ports.announced(), ports.direct());
+        return settings.isCluster()
+                ? List.of(data, network.createProxy(name + "-bus", name, ports.announcedBus(), ports.directBus()))
+                : List.of(data);
+    }
+
+    /** Reserves the given port, or any free one for 0. */
+    private int lease(int fixedPort) {
+        PortLease lease = fixedPort == 0 ? PortLease.any() : PortLease.of(fixedPort);
+        leases.add(lease);
+        return lease.port();
+    }
+
+    private ServerConfig commonConf(String name, Ports ports) {
+        ServerConfig conf = new ServerConfig().addPerServer("dir", folder.resolve(name));
+        if (network == null) {
+            conf.add("bind", "127.0.0.1");
+        } else if (binary.isBefore7()) {
+            // Before 7.0, a server connects to others from the first address at which it listens.
+            conf.addPerServer("bind", network.sourceAddress(name) + " 127.0.0.1");
+        } else {
+            conf.add("bind", "127.0.0.1").addPerServer("bind-source-addr", network.sourceAddress(name));
+        }
+        if (certificates == null) {
+            conf.addPerServer("port", ports.direct());
+        } else {
+            conf.add("port", "0").addPerServer("tls-port", ports.direct());
+            conf.addPerServer("tls-ca-cert-file", certificates.caFile());
+            conf.addPerServer("tls-cert-file", certificates.certFile())
+                    .addPerServer("tls-key-file", certificates.keyFile());
+            conf.add("tls-auth-clients", "no").add("tls-replication", "yes");
+        }
+        return conf;
+    }
+
+    private ServerConfig nodeConf(String name, Ports ports, @Nullable LocalServer primary) {
+        ServerConfig conf = commonConf(name, ports);
+        if (settings.password != null) {
+            conf.addSecret("requirepass", settings.password);
+        }
+        Login login = settings.login();
+        if (login != null) {
+            // Roles change, so every node both requires the password and uses it for replication.
+            conf.addSecret("masterauth", login.password());
+            if (login.user() != null) {
+                conf.add("masteruser", login.user());
+            }
+        }
+        if (primary != null) {
+            conf.addPerServer("replicaof", "127.0.0.1 " + primary.port());
+        }
+        conf.add("replica-announce-ip", "127.0.0.1").addPerServer("replica-announce-port", ports.announced());
+        if (settings.isCluster()) {
+            clusterConf(conf, ports);
+        }
+        // The append-only file without fsync is written before every reply: it survives SIGKILL, not a power cut.
+        conf.add("save", "\"\"").add("appendonly", "yes").add("appendfsync", "no");
+        // A large backlog lets a returning node use a partial resynchronization.
+        conf.add("repl-backlog-size", "64mb").add("repl-backlog-ttl", "0").add("repl-diskless-sync-delay", "0");
+        conf.override(settings.config);
+        if (settings.user != null && !isDefined(settings.user)) {
+            conf.addUser(settings.user.user() + " on >" + settings.user.password() + " ~* &* +@all");
+        }
+        return conf;
+    }
+
+    /** Whether the custom configuration already defines this user; redis-server refuses a second definition. */
+    private boolean isDefined(Login user) {
+        return settings.config.stream()
+                .anyMatch(line -> line.startsWith("aclfile ") || line.startsWith("user " + user.user() + " "));
+    }
+
+    private void clusterConf(ServerConfig conf, Ports ports) {
+        conf.add("cluster-enabled", "yes").addDefault("cluster-config-file", ServerSpec.CLUSTER_FILE);
+        conf.addPerServer("cluster-announce-bus-port", ports.announcedBus());
+        if (!binary.isBefore7()) {
+            // The bus gets its own port, because the data port plus 10000 may be in use.
+            conf.addPerServer("cluster-port", ports.directBus());
+        }
+        conf.add("cluster-announce-ip", "127.0.0.1");
+        if (certificates == null) {
+            conf.addPerServer("cluster-announce-port", ports.announced());
+        } else {
+            conf.add("tls-cluster", "yes").addPerServer("cluster-announce-tls-port", ports.announced());
+        }
+        conf.add("cluster-node-timeout", "" + settings.nodeTimeout.toMillis());
+        if (settings.fullCoverage) {
+            conf.addDefault("cluster-require-full-coverage", "yes");
+        } else {
+            conf.add("cluster-require-full-coverage", "no");
+        }
+        // The test decides which replica follows which primary. A validity factor of 0 would let an empty
+        // replica take over.
+        conf.add("cluster-allow-replica-migration", "no").addDefault("cluster-replica-validity-factor", "10");
+    }
+
+    private ServerConfig sentinelConf(String name, Ports ports, LocalServer primary) {
+        ServerConfig conf = commonConf(name, ports);
+        if (network != null) {
+            conf.add("sentinel announce-ip", "127.0.0.1").addPerServer("sentinel announce-port", ports.announced());
+        }
+        if (settings.sentinelPassword != null) {
+            conf.addSecret("requirepass", settings.sentinelPassword);
+        }
+        String master = settings.primaryName;
+        String monitored = "127.0.0.1 " + primary.port() + " " + settings.quorum;
+        conf.addDisplayedAs("sentinel monitor " + master, monitored, "(primary) " + settings.quorum);
+        Sentinels.settings(settings)
+                .forEach((option, value) -> conf.addDisplayedAs(
+                        "sentinel " + option + " " + master, value, option.equals("auth-pass") ? "***" : value));
+        return conf.addDefault("sentinel parallel-syncs " + master, "1");
+    }
+
+    ServerBinary binary() {
+        return binary;
+    }
+
+    @Nullable
+    Certificates certificates() {
+        return certificates;
+    }
+
+    Network network() {
+        if (network == null) {
+            throw new IllegalStateException("Links need proxies: start the deployment with LocalRedis.links(true)");
+        }
+        return network;
+    }
+
+    List<Long> reaperPids() {
+        return reaper.pids();
+    }
+
+    @Override
+    public void close() {
+        reaper.close();
+        if (network != null) {
+            network.close();
+        }
+        leases.forEach(PortLease::close);
+        leases.clear();
+    }
+}

@@ -1,0 +1,254 @@
+package dev.lockstep.readthrough.internal.assembly;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.RepairPolicy;
+import dev.lockstep.client.View;
+import dev.lockstep.readthrough.Loader;
+import dev.lockstep.readthrough.Namespace;
+import dev.lockstep.readthrough.internal.follow.ChangeLogSettings;
+import dev.lockstep.readthrough.internal.follow.FollowedCache;
+import dev.lockstep.readthrough.internal.follow.FollowerSupervisor;
+import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.gate.DatabaseGate;
+import dev.lockstep.readthrough.internal.gate.MultiSchemaGate;
+import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
+import dev.lockstep.readthrough.internal.protocol.Gate;
+import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
+import dev.lockstep.readthrough.internal.protocol.OpenGate;
+import dev.lockstep.readthrough.internal.read.LegacyKeyGuard;
+import dev.lockstep.readthrough.internal.read.LoadExecutor;
+import dev.lockstep.readthrough.internal.read.NearValues;
+import dev.lockstep.readthrough.internal.read.ReadExecutor;
+import dev.lockstep.readthrough.internal.read.Refreshes;
+import dev.lockstep.readthrough.internal.read.ReplicaLoadHandler;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RedisEntries;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import dev.lockstep.readthrough.internal.support.TimeAndRandom;
+import dev.lockstep.readthrough.internal.support.Warnings;
+import dev.lockstep.readthrough.internal.write.Invalidator;
+import dev.lockstep.readthrough.internal.write.WriterTransactions;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.function.Function;
+import javax.sql.DataSource;
+import org.jspecify.annotations.Nullable;
+
+/** Creates and wires the caches of one database, and owns the components that need closing. */
+public final class CacheFactory {
+
+    /** How long a read waits for Redis before it falls back to the database. */
+    private static final Duration READ_TIMEOUT = Duration.ofMillis(250);
+
+    /** How long a writer waits for Redis before it continues without it. It then waits as long again for readers to stop using Redis. */
+    private static final Duration WRITE_TIMEOUT = Duration.ofSeconds(1);
+
+    private final Lockstep redis;
+    private final DataSource database;
+    private final ConnectionChecks connectionChecks;
+    private final TimeAndRandom timeAndRandom;
+    private final ThreadPoolExecutor refreshExecutor = Refreshes.newExecutor();
+    private final List<NearValues<?, ?>> nearCaches = new ArrayList<>();
+    private final ChangeLogSettings logAccess;
+    private @Nullable FollowerSupervisor followerSupervisor;
+
+    public CacheFactory(
+            Lockstep redis, DataSource database, ConnectionChecks connectionChecks, TimeAndRandom timeAndRandom) {
+        this.redis = redis;
+        this.database = database;
+        this.connectionChecks = connectionChecks;
+        this.timeAndRandom = timeAndRandom;
+        logAccess = new ChangeLogSettings(database);
+    }
+
+    public ChangeLogSettings logAccess() {
+        return logAccess;
+    }
+
+    /**
+     * @param loader null if callers load by themselves
+     * @param writerTransactions null if the cache is soon-equal
+     */
+    public <K, V> CacheComponents<K, V> createCache(
+            String name,
+            String namespace,
+            @Nullable Loader<K, V> loader,
+            CacheConfig<V> spec,
+            @Nullable WriterTransactions writerTransactions)
+            throws SQLException {
+        boolean neverOlder = writerTransactions != null;
+        DatabaseGate databaseGate = writerTransactions == null ? null : writerTransactions.gate();
+        View<String, String> view = redis.primary()
+                .codec(RedisEntries.CODEC)
+                .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
+        RedisEntries entries = new RedisEntries(name, view.within(READ_TIMEOUT), !neverOlder);
+        CacheConfig.FollowSpec following = spec.followSpec();
+        Keyspace keyspace = new Keyspace(
+                name,
+                namespace,
+                following == null
+                        ? GenerationPolicy.LONG_LIVED
+                        : GenerationPolicy.forStalenessBound(following.bound()));
+        FollowedCache followed = following == null || databaseGate == null
+                ? null
+                : getOrStartSupervisor(databaseGate)
+                        .add(new FollowedCache(keyspace, following, timeAndRandom.nanoClock()));
+        ReplicaLoadHandler replicaPolicy =
+                new ReplicaLoadHandler(name, spec, () -> clear(view, keyspace), timeAndRandom.nanoClock());
+        LoadExecutor<K, V> loads = new LoadExecutor<>(
+                database,
+                loader == null ? failingLoader(name) : loader,
+                spec,
+                connectionChecks,
+                replicaPolicy,
+                timeAndRandom.nanoClock());
+        if (loader != null && replicaPolicy.autoDetectsReplicas()) {
+            runInBackground(loads::probeDataSource);
+        }
+        Gate gate = selectGate(databaseGate, keyspace, entries);
+        Warnings warnings = new Warnings();
+        Refreshes<K, V> refreshes =
+                new Refreshes<>(keyspace, spec, gate, entries, loads, timeAndRandom, refreshExecutor);
+        NearValues<K, V> near = createNearCache(keyspace, spec, gate, refreshes, entries, databaseGate);
+        ReadExecutor<K, V> reads = new ReadExecutor<>(
+                keyspace,
+                spec,
+                followed,
+                gate,
+                entries,
+                loads,
+                timeAndRandom,
+                warnings,
+                (hitKeyspace, key, payload) -> {
+                    refreshes.onHit(key, Payload.refreshAtMillis(payload));
+                    if (near != null) {
+                        near.prefetch(hitKeyspace, key);
+                    }
+                });
+        Invalidator invalidator = null;
+        if (writerTransactions != null) {
+            RedisEntries writerEntries = new RedisEntries(name, view.within(WRITE_TIMEOUT), false);
+            invalidator = new Invalidator(
+                    writerTransactions,
+                    keyspace,
+                    gate,
+                    writerEntries,
+                    timeAndRandom.nanoClock(),
+                    warnings,
+                    WRITE_TIMEOUT.toNanos());
+        }
+        Function<Namespace, GenerationPolicy> namespacePolicies =
+                loader == null ? namespacePolicies(keyspace, spec) : null;
+        return new CacheComponents<>(
+                keyspace,
+                namespacePolicies,
+                reads,
+                loads,
+                refreshes,
+                near,
+                invalidator,
+                view,
+                timeAndRandom.nanoClock(),
+                warnings);
+    }
+
+    /**
+     * Chooses the lifetime of each namespace's generation tokens (values are valid only while their token exists). In a cache that follows
+     * the database's log, tokens must expire within the staleness bound. Children of the default namespace are exempt if every change
+     * clears that namespace, since its token covers them.
+     */
+    private static Function<Namespace, GenerationPolicy> namespacePolicies(Keyspace root, CacheConfig<?> spec) {
+        GenerationPolicy longLived = GenerationPolicy.forExpiry(spec.expiryMillis());
+        CacheConfig.FollowSpec following = spec.followSpec();
+        if (following == null) {
+            return namespace -> longLived;
+        }
+        boolean wholeTables = following.rules().stream().allMatch(rule -> rule.column() == null);
+        return namespace ->
+                wholeTables && namespace.parents().contains(root.namespace()) ? longLived : root.generationPolicy();
+    }
+
+    private synchronized FollowerSupervisor getOrStartSupervisor(DatabaseGate gate) throws SQLException {
+        gate.requireNotShutDown();
+        if (followerSupervisor == null) {
+            followerSupervisor = new FollowerSupervisor(
+                    logAccess.createLogFactory(gate, timeAndRandom), gate, redis, WRITE_TIMEOUT, timeAndRandom);
+        }
+        return followerSupervisor;
+    }
+
+    private static <K, V> Loader<K, V> failingLoader(String name) {
+        return (connection, key) -> {
+            throw new IllegalStateException("The cache " + name + " has no loader. Use lookUp(key), load by"
+                    + " yourself what is missing, and fill it");
+        };
+    }
+
+    private static void clear(View<String, String> redis, Keyspace keyspace) {
+        redis.async().del(keyspace.generationKeys().stream().map(RedisKey::key).toArray(String[]::new));
+    }
+
+    /** Runs work that must not delay startup, since the database may be unreachable. */
+    private void runInBackground(Runnable work) {
+        try {
+            refreshExecutor.execute(work);
+        } catch (RejectedExecutionException e) {
+            // Closed, or too busy: it was only a precaution.
+        }
+    }
+
+    private synchronized <K, V> @Nullable NearValues<K, V> createNearCache(
+            Keyspace keyspace,
+            CacheConfig<V> spec,
+            Gate gate,
+            Refreshes<K, V> refreshes,
+            RedisEntries entries,
+            @Nullable DatabaseGate databaseGate)
+            throws SQLException {
+        CacheConfig.NearSpec nearSpec = spec.near();
+        if (databaseGate != null) {
+            // Rounded up, since writers wait for whole milliseconds.
+            databaseGate.requestNearLease(
+                    keyspace.leaseId(),
+                    nearSpec == null
+                            ? 0
+                            : (int) nearSpec.lease().plusNanos(999_999).toMillis());
+        }
+        if (nearSpec == null) {
+            return null;
+        }
+        NearValues<K, V> near = new NearValues<>(
+                keyspace,
+                spec,
+                gate,
+                refreshes,
+                new LegacyKeyGuard(spec, entries),
+                redis.primary().within(READ_TIMEOUT));
+        nearCaches.add(near);
+        return near;
+    }
+
+    /** Returns the gate that readers consult on the validity of Redis entries. Soon-equal caches have no database gate. */
+    private Gate selectGate(@Nullable DatabaseGate databaseGate, Keyspace keyspace, RedisEntries entries) {
+        if (databaseGate == null) {
+            return OpenGate.INSTANCE;
+        }
+        return databaseGate.dialect().isMysql()
+                ? new MultiSchemaGate(databaseGate, keyspace, entries, timeAndRandom)
+                : databaseGate;
+    }
+
+    public synchronized void close() {
+        refreshExecutor.getQueue().clear();
+        refreshExecutor.shutdown(); // running loads finish
+        nearCaches.forEach(NearValues::close);
+        if (followerSupervisor != null) {
+            followerSupervisor.close();
+        }
+    }
+}

@@ -1,0 +1,89 @@
+package dev.lockstep.readthrough.internal.follow;
+
+import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.internal.gate.DatabaseGate;
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
+import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
+import dev.lockstep.readthrough.internal.log.GateSql;
+import dev.lockstep.readthrough.internal.log.Login;
+import dev.lockstep.readthrough.internal.support.TimeAndRandom;
+import java.sql.Connection;
+import java.sql.DatabaseMetaData;
+import java.sql.SQLException;
+import java.util.Properties;
+import javax.sql.DataSource;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The settings for reading a database's change log (WAL or binlog). URL and credentials default to those of the application's DataSource.
+ * Thread-safe.
+ */
+public final class ChangeLogSettings {
+
+    private record LoginOverride(
+            @Nullable String url,
+            @Nullable String user,
+            @Nullable String password) {
+        @Override
+        public String toString() {
+            return "Chosen[" + user + "]";
+        }
+    }
+
+    /** One WAL segment of the default size. */
+    private static final long MIN_SLOT_WAL_BYTES = 16L << 20;
+
+    private final DataSource dataSource;
+    private volatile LoginOverride loginOverride = new LoginOverride(null, null, null);
+    private volatile long maxSlotWalBytes = 1L << 30;
+
+    public ChangeLogSettings(DataSource dataSource) {
+        this.dataSource = dataSource;
+    }
+
+    public void overrideLogin(@Nullable String url, @Nullable String user, @Nullable String password) {
+        loginOverride = new LoginOverride(
+                url == null || url.isBlank() ? null : url.strip(),
+                user == null || user.isBlank() ? null : user,
+                password);
+    }
+
+    public void maxSlotWalBytes(long bytes) {
+        if (bytes < MIN_SLOT_WAL_BYTES) {
+            throw new IllegalArgumentException(
+                    "The WAL limit of a replication slot is " + bytes
+                            + " bytes. Expected at least 16 MB. Raise lockstep.follow.max-slot-wal-size or CachedDatabase.maxSlotWalBytes");
+        }
+        maxSlotWalBytes = bytes;
+    }
+
+    /** @throws DatabaseException if the database has no log that can be followed */
+    public ChangeLogFactory createLogFactory(DatabaseGate gate, TimeAndRandom timeAndRandom) throws SQLException {
+        Dialect dialect = gate.dialect();
+        if (dialect == Dialect.H2) {
+            throw new DatabaseException(
+                    "H2 has no log that a cache can follow. Expected PostgreSQL 14 or later, MySQL or MariaDB."
+                            + " For tests, lockstep-local-database starts a PostgreSQL.");
+        }
+        try (Connection connection = dataSource.getConnection()) {
+            DatabaseMetaData metaData = connection.getMetaData();
+            // MySQL's driver adds the client's host.
+            String user =
+                    dialect.isMysql() ? metaData.getUserName().replaceFirst("@[^@]*$", "") : metaData.getUserName();
+            Login defaultLogin = new Login(metaData.getURL(), user, null, new Properties());
+            return new ChangeLogFactory(
+                    dialect.isMysql(),
+                    () -> Login.of(
+                            dataSource, defaultLogin, loginOverride.url, loginOverride.user, loginOverride.password),
+                    ChangeLogFactory.schemasOf(connection, dialect.isMysql()),
+                    new GateSql(
+                            gate.schema(),
+                            dialect.qualifiedTable(gate.schema(), "lockstep_gate"),
+                            dialect.serverIdExpression(),
+                            dialect.refusesWritesExpression()),
+                    () -> maxSlotWalBytes,
+                    timeAndRandom.nanoClock(),
+                    timeAndRandom.random());
+        }
+    }
+}

@@ -1,0 +1,227 @@
+package dev.lockstep.readthrough.internal.follow;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.RepairPolicy;
+import dev.lockstep.client.View;
+import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.internal.format.Digest;
+import dev.lockstep.readthrough.internal.gate.DatabaseGate;
+import dev.lockstep.readthrough.internal.log.ChangeLog;
+import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
+import dev.lockstep.readthrough.internal.redis.RedisEntries;
+import dev.lockstep.readthrough.internal.support.TimeAndRandom;
+import java.sql.SQLException;
+import java.sql.SQLTransientException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts, stops and restarts the {@link Follower} that invalidates the caches of one database from its change log. Two processes are
+ * elected through Redis to run one; the others only update their caches' status. Thread-safe.
+ */
+public final class FollowerSupervisor {
+
+    private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
+    private static final int HEARTBEATS_PER_TTL = 10;
+
+    /** PostgreSQL retains WAL from the last heartbeat on, so the interval is capped whatever the caches' staleness bound is. */
+    private static final long MAX_HEARTBEAT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final long MIN_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long MAX_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private final Follower.Dependencies dependencies;
+    private final LongSupplier nanoClock;
+    private final RedisEntries entries;
+    private final FollowerElection election;
+    private final List<FollowedCache> caches = new CopyOnWriteArrayList<>();
+    private final Semaphore wakeUp = new Semaphore(0);
+    private final Thread thread = new Thread(this::run, "lockstep-follower-seat");
+    private volatile boolean closed;
+
+    // Confined to that thread.
+    private @Nullable Follower follower;
+    private long backoffNanos;
+    private long retryAtNanos;
+
+    public FollowerSupervisor(
+            ChangeLogFactory logs,
+            DatabaseGate gate,
+            Lockstep redis,
+            Duration redisTimeout,
+            TimeAndRandom timeAndRandom) {
+        View<String, String> view = redis.primary()
+                .codec(RedisEntries.CODEC)
+                .repairing(RepairPolicy.IGNORE)
+                .within(redisTimeout);
+        entries = new RedisEntries("follower", view, false);
+        FollowerScripts scripts = new FollowerScripts(view, entries::reportIfPersistent);
+        nanoClock = timeAndRandom.nanoClock();
+        dependencies = new Follower.Dependencies(
+                logs,
+                gate,
+                scripts,
+                new PostCommitInvalidator(gate, entries, redis::isCluster, nanoClock, redisTimeout.toNanos()),
+                timeAndRandom);
+        election = new FollowerElection(scripts, entries, timeAndRandom);
+        retryAtNanos = nanoClock.getAsLong();
+        thread.setDaemon(true);
+        thread.start();
+    }
+
+    /**
+     * Checks the set-up, and follows the log for this cache from now on. Returns the one of that name if it has one already.
+     *
+     * @throws DatabaseException if the set-up is wrong
+     */
+    public synchronized FollowedCache add(FollowedCache cache) throws SQLException {
+        for (FollowedCache existing : caches) {
+            if (existing.name().equals(cache.name())) {
+                if (!existing.configDigest.equals(cache.configDigest)) {
+                    throw new IllegalArgumentException("The cache " + cache.name() + " follows " + existing.rules
+                            + " already. Expected the same rules and the same bound, or another name");
+                }
+                return existing;
+            }
+        }
+        checkSetUp(cache);
+        caches.add(cache);
+        wakeUp.release();
+        return cache;
+    }
+
+    private void checkSetUp(FollowedCache cache) throws SQLException {
+        String errorPrefix = "The cache " + cache.name() + " cannot follow the database's log. ";
+        try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules))) {
+            ChangeLog.CheckResult checked =
+                    probeLog.check(warning -> log.warn("The cache {} may get few hits: {}", cache.name(), warning));
+            dependencies.gate().readFresh();
+            if (!checked.server().equals(dependencies.gate().primaryServer())) {
+                throw new SQLException("The follower's URL leads to another database (" + checked.server()
+                        + ") than the cache's own (" + dependencies.gate().primaryServer()
+                        + "). Expected the same database on the primary.");
+            }
+            cache.setKeyKinds(
+                    Objects.requireNonNull(checked.rules().keyKindsByCache().get(cache.name())));
+        } catch (SQLException e) {
+            dependencies.gate().readFresh(); // throws as well if the database has only gone away
+            if (ChangeLogFactory.isLockTimeout(e)) {
+                throw new SQLTransientException(errorPrefix + "A table is locked for now: " + e.getMessage(), e);
+            }
+            boolean isAuthFailure = String.valueOf(e.getSQLState()).startsWith("28");
+            throw new DatabaseException(
+                    DatabaseException.Reason.OTHER,
+                    errorPrefix
+                            + e.getMessage()
+                            + (isAuthFailure
+                                    ? ". Check its user and password: lockstep.follow.username and .password, or CachedDatabase.followAs"
+                                    : ""),
+                    e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new SQLTransientException(errorPrefix + "Its check was interrupted", e);
+        }
+        String redisError = dependencies.scripts().findPermissionError(cache);
+        if (redisError != null) {
+            throw new DatabaseException(errorPrefix + "Redis says: " + redisError
+                    + ". Its user needs +eval +get +set +del +time +pttl +pexpireat");
+        }
+    }
+
+    private void run() {
+        try {
+            while (!closed) {
+                long heartbeatIntervalNanos = caches.stream()
+                        .mapToLong(cache ->
+                                TimeUnit.MILLISECONDS.toNanos(cache.generationTtlMillis()) / HEARTBEATS_PER_TTL)
+                        .reduce(MAX_HEARTBEAT_INTERVAL_NANOS, Math::min);
+                supervise(List.copyOf(caches), heartbeatIntervalNanos);
+                long remainingBackoffNanos = retryAtNanos - nanoClock.getAsLong();
+                if (wakeUp.tryAcquire(
+                        remainingBackoffNanos > 0
+                                ? Math.min(heartbeatIntervalNanos, remainingBackoffNanos)
+                                : heartbeatIntervalNanos,
+                        TimeUnit.NANOSECONDS)) {
+                    wakeUp.drainPermits();
+                }
+            }
+            stopFollower();
+            election.resign().toCompletableFuture().join();
+        } catch (InterruptedException e) {
+            // Nobody interrupts this thread. Its keys in Redis expire by themselves.
+        }
+    }
+
+    private void supervise(List<FollowedCache> currentCaches, long heartbeatIntervalNanos) throws InterruptedException {
+        long nowNanos = nanoClock.getAsLong();
+        for (FollowedCache cache : currentCaches) {
+            var unused = dependencies
+                    .scripts()
+                    .remainingTtlMillis(cache.proofKey())
+                    .thenAccept(ttlMillis -> cache.onProofTtl(ttlMillis, nowNanos));
+        }
+        String redisError = entries.takePersistentError();
+        if (redisError != null) {
+            currentCaches.forEach(cache -> cache.onRedisError(redisError));
+        }
+        Follower running = follower;
+        if (running != null && running.hasEnded()) {
+            backoffNanos = running.hasReceivedHeartbeat()
+                    ? MIN_BACKOFF_NANOS
+                    : Math.min(MAX_BACKOFF_NANOS, 2 * Math.max(backoffNanos, MIN_BACKOFF_NANOS));
+            retryAtNanos = nowNanos + backoffNanos;
+            log.debug("The log follower has ended; retrying in {} ms", TimeUnit.NANOSECONDS.toMillis(backoffNanos));
+            follower = null;
+            if (!running.hasReceivedHeartbeat()) {
+                election.resign(); // another process may do better
+            }
+        }
+        if (currentCaches.isEmpty() || nowNanos - retryAtNanos < 0) {
+            return;
+        }
+        String group = Digest.of(currentCaches.stream()
+                .map(FollowedCache::proofKey)
+                .sorted()
+                .toList()
+                .toString());
+        boolean isElected = election.acquireOrRenew(group);
+        if (!isElected || (follower != null && !follower.caches().equals(currentCaches))) {
+            stopFollower();
+        }
+        if (!isElected) {
+            currentCaches.forEach(FollowedCache::onNotElected);
+        } else if (follower == null && !closed) {
+            log.debug("Starting the log follower for {} caches", currentCaches.size());
+            follower = new Follower(dependencies, currentCaches, heartbeatIntervalNanos, wakeUp::release);
+        }
+    }
+
+    private void stopFollower() throws InterruptedException {
+        Follower running = follower;
+        follower = null;
+        if (running != null) {
+            log.debug("Stopping the log follower");
+            running.stop();
+        }
+    }
+
+    /** Returns when the follower has closed its connections and resigned, or after a few seconds. */
+    public void close() {
+        closed = true;
+        wakeUp.release();
+        try {
+            thread.join(TimeUnit.SECONDS.toMillis(5));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,93 @@
+package dev.lockstep.readthrough.internal.follow;
+
+import dev.lockstep.readthrough.internal.gate.DatabaseGate;
+import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
+import dev.lockstep.readthrough.internal.protocol.InvalidationState;
+import dev.lockstep.readthrough.internal.redis.RedisEntries;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.write.Invalidator;
+import java.sql.SQLException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+
+/**
+ * Deletes cache keys for commits that are already visible, and so needs no database lock. Thread-safe.
+ *
+ * <p>A deletion counts only if it ran under the replication ID recorded in the gate (the database row that says which Redis entries are
+ * valid), since readers trust only that primary. Otherwise it is retried. After the timeout the slots are closed in the gate, which makes
+ * readers bypass Redis.
+ */
+final class PostCommitInvalidator {
+
+    /** So many keys keep a server busy for about a millisecond. */
+    private static final int BATCH_SIZE = 2_000;
+
+    private static final long RETRY_DELAY_MILLIS = 5;
+
+    private final DatabaseGate gate;
+    private final RedisEntries entries;
+    private final BooleanSupplier isCluster;
+    private final LongSupplier nanoClock;
+    private final long redisTimeoutNanos;
+
+    /** @param redisTimeoutNanos how long Redis may be unreachable before the slots are closed */
+    PostCommitInvalidator(
+            DatabaseGate gate,
+            RedisEntries entries,
+            BooleanSupplier isCluster,
+            LongSupplier nanoClock,
+            long redisTimeoutNanos) {
+        this.gate = gate;
+        this.entries = entries;
+        this.isCluster = isCluster;
+        this.nanoClock = nanoClock;
+        this.redisTimeoutNanos = redisTimeoutNanos;
+    }
+
+    /** Returns when no process trusts an earlier entry of these keys, except in its in-process caches. */
+    void delete(List<RedisKey> redisKeys) throws SQLException, InterruptedException {
+        boolean hasSlots = isCluster.getAsBoolean();
+        for (int from = 0; from < redisKeys.size(); from += BATCH_SIZE) {
+            // Without a cluster, all slots have the same gate state, so slot 0 stands for all.
+            deleteBatch(redisKeys.subList(from, Math.min(redisKeys.size(), from + BATCH_SIZE)).stream()
+                    .collect(Collectors.groupingBy(
+                            redisKey -> hasSlots ? redisKey.slot() : 0,
+                            Collectors.mapping(RedisKey::key, Collectors.toList()))));
+        }
+    }
+
+    private void deleteBatch(Map<Integer, List<String>> keysBySlot) throws SQLException, InterruptedException {
+        long deadlineNanos = nanoClock.getAsLong() + redisTimeoutNanos;
+        // Skip the LOCK step.
+        InvalidationState state = InvalidationState.start(keysBySlot.keySet()).advance();
+        while (state.nextStep() != InvalidationState.Step.WAIT) {
+            if (state.nextStep() == InvalidationState.Step.CLOSE_SLOTS) {
+                state = state.afterCloseSlots(gate.closeSlots(state.pendingSlots()));
+            } else {
+                Map<Integer, CompletionStage<String>> pendingDeletes =
+                        Invalidator.sendDeletes(state, keysBySlot, gate, entries);
+                GateSnapshot snapshot = gate.readFresh();
+                Map<Integer, String> replicationIdBySlot = new HashMap<>();
+                pendingDeletes.forEach((slot, reply) -> replicationIdBySlot.put(
+                        slot, reply.toCompletableFuture().join()));
+                state = state.afterDelete(replicationIdBySlot, snapshot, nanoClock.getAsLong() - deadlineNanos < 0);
+            }
+            if (state.nextStep() != InvalidationState.Step.WAIT) {
+                gate.pollFaster();
+                Thread.sleep(RETRY_DELAY_MILLIS);
+            }
+        }
+        // Wait until older snapshots of the gate have expired in all processes.
+        Long epochsKnownSinceNanos = state.epochsKnownSinceNanos();
+        TimeUnit.NANOSECONDS.sleep(
+                epochsKnownSinceNanos == null
+                        ? 0
+                        : epochsKnownSinceNanos + GateSnapshot.VALIDITY_NANOS - nanoClock.getAsLong());
+    }
+}

@@ -1,0 +1,197 @@
+package dev.lockstep.readthrough.internal.gate;
+
+import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.internal.jdbc.SqlErrors;
+import dev.lockstep.readthrough.internal.protocol.EntryReply;
+import dev.lockstep.readthrough.internal.protocol.Gate;
+import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
+import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RedisEntries;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.support.TimeAndRandom;
+import dev.lockstep.readthrough.internal.support.Warnings;
+import java.nio.charset.StandardCharsets;
+import java.sql.SQLException;
+import java.util.BitSet;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A {@link Gate} decorator for MySQL and MariaDB that checks writers' locks in all schemas that share a cache.
+ *
+ * <p>A reader may cache a value only if no writer holds the key's lock. In these databases locks are rows, and programs with different
+ * default schemas have different lock tables. So each process registers its schema in a list in Redis.
+ *
+ * <p>A process caches the list for {@link #LIST_VALIDITY_NANOS}, so a writer that has just registered beside other schemas waits that long.
+ * The format is {@code SCHEMA@EXPIRY ...}, with the name in hexadecimal and the time in milliseconds since 1970.
+ */
+public final class MultiSchemaGate implements Gate {
+
+    private static final long LIST_VALIDITY_NANOS = GateSnapshot.VALIDITY_NANOS / 2;
+    /** An entry is renewed after half of this; the other half is for long transactions, and for clocks that differ. */
+    private static final long REGISTRATION_TTL_MILLIS = TimeUnit.HOURS.toMillis(2);
+
+    private static final Pattern ENTRY = Pattern.compile("((?:[0-9a-f]{2}){1,256})@([0-9]{1,18})");
+    /** Any client of Redis can write the list, and its names become part of a statement. */
+    private static final Pattern SAFE_SCHEMA_NAME = Pattern.compile("[\\p{L}\\p{N}_$ .-]+");
+
+    /**
+     * @param otherSchemas null if Redis has not answered
+     * @param registeredAtNanos since when this process has seen its own schema in the list
+     */
+    private record SchemaList(@Nullable Set<String> otherSchemas, long queriedAtNanos, long registeredAtNanos) {}
+
+    private final DatabaseGate delegate;
+    private final Keyspace keyspace;
+    private final RedisKey listKey;
+    private final RedisEntries entries;
+    private final TimeAndRandom timeAndRandom;
+    private final Warnings warnings = new Warnings();
+    private volatile @Nullable SchemaList cachedList;
+
+    public MultiSchemaGate(
+            DatabaseGate delegate, Keyspace keyspace, RedisEntries entries, TimeAndRandom timeAndRandom) {
+        this.delegate = delegate;
+        this.keyspace = keyspace;
+        this.entries = entries;
+        this.timeAndRandom = timeAndRandom;
+        listKey = RedisKey.of("lockstep:cache:" + keyspace + ":schemas");
+    }
+
+    @Override
+    public long publishLockLocation() {
+        SchemaList schemas = currentList();
+        return schemas.otherSchemas == null || schemas.otherSchemas.isEmpty()
+                ? 0
+                : schemas.registeredAtNanos
+                        + LIST_VALIDITY_NANOS
+                        - timeAndRandom.nanoClock().getAsLong();
+    }
+
+    @Override
+    public BitSet freeLocks(BitSet lockIds) {
+        Set<String> otherSchemas = currentList().otherSchemas;
+        if (otherSchemas == null) {
+            return new BitSet();
+        }
+        BitSet free = delegate.freeLocks(lockIds);
+        for (String schema : otherSchemas) {
+            free.and(freeLocksInSchema(schema, free));
+        }
+        return free;
+    }
+
+    private BitSet freeLocksInSchema(String schema, BitSet lockIds) {
+        try {
+            if (!SAFE_SCHEMA_NAME.matcher(schema).matches()) {
+                throw new DatabaseException("Its name has unusual characters.");
+            }
+            return delegate.freeLocksInSchema(schema, lockIds);
+        } catch (DatabaseException e) {
+            if (e.isTableMissing()) {
+                return lockIds; // no writer on this server can hold them
+            }
+            warnings.warnOnce(
+                    "The cache {} keeps nothing, since it cannot see the locks of a program in the schema {}: {}"
+                            + " If that program is gone, delete the key lockstep:cache:{}:schemas in Redis",
+                    keyspace,
+                    schema,
+                    SqlErrors.oneLineMessage(e),
+                    keyspace);
+            return new BitSet();
+        } catch (SQLException e) {
+            return new BitSet();
+        }
+    }
+
+    private SchemaList currentList() {
+        SchemaList last = cachedList;
+        long nowNanos = timeAndRandom.nanoClock().getAsLong();
+        if (last == null || nowNanos - last.queriedAtNanos >= LIST_VALIDITY_NANOS) {
+            last = delegate.lastKnownState().epochAt(listKey.slot()).isClosed()
+                    ? new SchemaList(null, nowNanos, nowNanos)
+                    : registerAndFetch(last, nowNanos);
+            cachedList = last;
+        }
+        return last;
+    }
+
+    private SchemaList registerAndFetch(@Nullable SchemaList before, long queriedAtNanos) {
+        Long registeredAtNanos = before == null || before.otherSchemas == null ? null : before.registeredAtNanos;
+        EntryReply reply = entries.get(listKey.key()).toCompletableFuture().join();
+        while (!reply.replicationId().isEmpty()) {
+            long nowMillis = timeAndRandom.wallClockMillis().getAsLong();
+            Map<String, Long> expiryMillisBySchema = parse(reply.text(), nowMillis);
+            Long expiresAtMillis = expiryMillisBySchema.remove(delegate.schema());
+            if (expiresAtMillis != null && expiresAtMillis - nowMillis > REGISTRATION_TTL_MILLIS / 2) {
+                warnOfOtherSchemas(expiryMillisBySchema.keySet());
+                return new SchemaList(
+                        expiryMillisBySchema.keySet(),
+                        queriedAtNanos,
+                        registeredAtNanos == null ? timeAndRandom.nanoClock().getAsLong() : registeredAtNanos);
+            }
+            if (expiresAtMillis == null) {
+                registeredAtNanos = null;
+            }
+            expiryMillisBySchema.put(delegate.schema(), nowMillis + REGISTRATION_TTL_MILLIS);
+            reply = entries.compareAndSet(
+                            listKey.key(), reply.text(), serialize(expiryMillisBySchema), REGISTRATION_TTL_MILLIS)
+                    .toCompletableFuture()
+                    .join();
+        }
+        return new SchemaList(null, queriedAtNanos, queriedAtNanos);
+    }
+
+    private void warnOfOtherSchemas(Set<String> otherSchemas) {
+        if (!otherSchemas.isEmpty()) {
+            warnings.warnOnce(
+                    "Programs share the cache {}, but have the tables of Lockstep in different schemas: {} and {}. They replace"
+                            + " each other's values, and may show old ones from a near cache or after a fault of Redis. Let all use one schema's"
+                            + " tables, by CachedDatabase.of(redis, database, own), or give caches of different rows different names",
+                    keyspace,
+                    delegate.schema(),
+                    otherSchemas);
+        }
+    }
+
+    private static Map<String, Long> parse(@Nullable String text, long nowMillis) {
+        Map<String, Long> expiryMillisBySchema = new TreeMap<>();
+        ENTRY.matcher(Objects.toString(text, ""))
+                .results()
+                .forEach(entry -> expiryMillisBySchema.put(
+                        new String(HexFormat.of().parseHex(entry.group(1)), StandardCharsets.UTF_8),
+                        Long.valueOf(entry.group(2))));
+        expiryMillisBySchema.values().removeIf(expiresAtMillis -> expiresAtMillis < nowMillis);
+        return expiryMillisBySchema;
+    }
+
+    private static String serialize(Map<String, Long> expiryMillisBySchema) {
+        return expiryMillisBySchema.entrySet().stream()
+                .map(entry -> HexFormat.of().formatHex(entry.getKey().getBytes(StandardCharsets.UTF_8)) + "@"
+                        + entry.getValue())
+                .collect(Collectors.joining(" "));
+    }
+
+    @Override
+    public @Nullable GateState currentState() {
+        return delegate.currentState();
+    }
+
+    @Override
+    public boolean allowsNearHits(int leaseId, long leaseNanos) {
+        return delegate.allowsNearHits(leaseId, leaseNanos);
+    }
+
+    @Override
+    public void pollFaster() {
+        delegate.pollFaster();
+    }
+}

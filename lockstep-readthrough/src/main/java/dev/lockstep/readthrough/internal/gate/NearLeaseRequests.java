@@ -1,0 +1,68 @@
+package dev.lockstep.readthrough.internal.gate;
+
+import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.protocol.NearLease;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+
+/**
+ * The near-cache leases that this process needs. A lease is how long writers must wait for in-process caches to drop a deleted key. Leases
+ * are stored in the gate, a database row shared by all processes; the methods return the state to write there.
+ *
+ * <p>A process that creates a cache writes the lease that it needs, even if that is 0. A process that needs a longer one restores it. On
+ * close a process removes its own leases. So a lease stays while any process needs it or, if its process was killed, until the cache is
+ * next created.
+ */
+final class NearLeaseRequests {
+
+    private final Supplier<String> uniqueIds;
+    private final Map<Integer, Integer> requiredMillisByLeaseId = new ConcurrentHashMap<>();
+    private final Set<String> ownRevisions = ConcurrentHashMap.newKeySet();
+
+    /** @param uniqueIds supplies IDs that are unique among all processes */
+    NearLeaseRequests(Supplier<String> uniqueIds) {
+        this.uniqueIds = uniqueIds;
+    }
+
+    /** Registers the lease of a newly created cache, and sets it in the state. */
+    GateState request(GateState gate, int leaseId, int millis) {
+        int requiredMillis = requiredMillisByLeaseId.merge(leaseId, millis, Math::max);
+        return gate.leaseMillis(leaseId) == requiredMillis ? gate : withNewRevision(gate, leaseId, requiredMillis);
+    }
+
+    /** Raises each lease that is shorter than this process needs. */
+    GateState restore(GateState gate) {
+        GateState next = gate;
+        for (Map.Entry<Integer, Integer> required : requiredMillisByLeaseId.entrySet()) {
+            if (next.leaseMillis(required.getKey()) < required.getValue()) {
+                next = withNewRevision(next, required.getKey(), required.getValue());
+            }
+        }
+        return next;
+    }
+
+    /** Sets the leases that this process wrote to 0. */
+    GateState releaseAll(GateState gate) {
+        requiredMillisByLeaseId.clear();
+        GateState next = gate;
+        for (NearLease lease : gate.leases()) {
+            if (lease.millis() > 0 && ownRevisions.contains(lease.revision())) {
+                next = withNewRevision(next, lease.leaseId(), 0);
+            }
+        }
+        return next;
+    }
+
+    /** Whether this process has never written a lease. */
+    boolean hasWrittenNone() {
+        return ownRevisions.isEmpty();
+    }
+
+    private GateState withNewRevision(GateState gate, int leaseId, int millis) {
+        String revision = uniqueIds.get();
+        ownRevisions.add(revision);
+        return gate.withLease(new NearLease(leaseId, revision, millis));
+    }
+}

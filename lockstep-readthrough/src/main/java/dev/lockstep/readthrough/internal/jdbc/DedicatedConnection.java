@@ -1,0 +1,175 @@
+package dev.lockstep.readthrough.internal.jdbc;
+
+import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.DatabaseException.Reason;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.SQLFeatureNotSupportedException;
+import java.sql.SQLTransientConnectionException;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import javax.sql.DataSource;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A long-lived JDBC connection in autocommit for the cache's own queries, separate from the application's transactions. One thread uses it
+ * at a time.
+ *
+ * <p>It may come from the application's pool, whose other connections may all be held by its callers. To avoid that deadlock callers never
+ * open it: while it is missing they fail at once, and a background thread waits for the pool.
+ */
+public final class DedicatedConnection implements AutoCloseable {
+
+    /** Its statements are short: a server that is silent for this long is gone. */
+    private static final int NETWORK_TIMEOUT_MILLIS = 3_000;
+
+    /** A driver that fails over by itself may keep a statement for much longer. Other threads do not wait for that. */
+    private static final Duration DEFAULT_LOCK_TIMEOUT = Duration.ofMillis(NETWORK_TIMEOUT_MILLIS + 1_000);
+
+    public interface Work<T extends @Nullable Object> {
+        T run(Connection connection) throws SQLException;
+    }
+
+    private final DataSource dataSource;
+    private final Duration lockTimeout;
+    private final ReentrantLock useLock = new ReentrantLock();
+    private volatile @Nullable Connection connection;
+    private boolean originalAutocommit;
+    private int originalTimeoutMillis;
+    private volatile boolean closed;
+
+    public DedicatedConnection(DataSource dataSource) {
+        this(dataSource, DEFAULT_LOCK_TIMEOUT);
+    }
+
+    DedicatedConnection(DataSource dataSource, Duration lockTimeout) {
+        this.dataSource = dataSource;
+        this.lockTimeout = lockTimeout;
+    }
+
+    /** Opens the connection if it is missing, and returns whether it did. Waits as long as the DataSource does. */
+    public boolean open() throws SQLException {
+        if (connection != null) {
+            return false;
+        }
+        Connection opened = dataSource.getConnection();
+        useLock.lock();
+        try {
+            connection = opened;
+            return use(this::prepare);
+        } finally {
+            unlock();
+        }
+    }
+
+    private boolean prepare(Connection current) throws SQLException {
+        originalTimeoutMillis = -1;
+        originalAutocommit = current.getAutoCommit();
+        current.setAutoCommit(true);
+        try {
+            originalTimeoutMillis = current.getNetworkTimeout();
+            current.setNetworkTimeout(Runnable::run, NETWORK_TIMEOUT_MILLIS);
+        } catch (SQLFeatureNotSupportedException e) {
+            originalTimeoutMillis = -1; // then the driver's own settings say how long a dead server is waited for
+        }
+        return true;
+    }
+
+    /** Runs the work, and gives the connection up after a failure that another connection might not have. */
+    public <T extends @Nullable Object> T use(Work<T> work) throws SQLException {
+        lock();
+        try {
+            Connection current = connection;
+            if (current == null) {
+                throw closed
+                        ? new SQLException("The CachedDatabase is closed")
+                        : new SQLTransientConnectionException(
+                                "The cache has lost its own connection to the database, and waits for a new one. Roll back, and try again");
+            }
+            return work.run(current);
+        } catch (DatabaseException e) {
+            if (e.reason() == Reason.REPLICA) {
+                discard();
+            }
+            throw e;
+        } catch (SQLException | RuntimeException e) {
+            release();
+            throw e;
+        } finally {
+            unlock();
+        }
+    }
+
+    /** Ignores interrupts, so that a process that is shutting down can still run its cleanup statements. */
+    private void lock() throws SQLException {
+        boolean interrupted = false;
+        try {
+            while (true) {
+                try {
+                    if (useLock.tryLock(lockTimeout.toNanos(), TimeUnit.NANOSECONDS)) {
+                        return;
+                    }
+                    throw new SQLTransientConnectionException(
+                            "The database does not answer on the cache's own connection. Roll back, and try again");
+                } catch (InterruptedException e) {
+                    interrupted = true;
+                }
+            }
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    private void unlock() {
+        useLock.unlock();
+        if (closed) {
+            close();
+        }
+    }
+
+    /** Aborts the connection, since it leads to the wrong server. */
+    public void discard() {
+        useLock.lock();
+        try {
+            Connection current = connection;
+            connection = null;
+            if (current != null) {
+                Sql.discard(current);
+            }
+        } finally {
+            unlock();
+        }
+    }
+
+    /** Restores the connection's settings and closes it, since it may come from a pool. */
+    private void release() {
+        try (Connection current = connection) {
+            if (current != null) {
+                current.setAutoCommit(originalAutocommit);
+                if (originalTimeoutMillis >= 0) {
+                    current.setNetworkTimeout(Runnable::run, originalTimeoutMillis);
+                }
+            }
+        } catch (SQLException | RuntimeException e) {
+            // It is broken, or its pool has taken it back, and nobody will use it again.
+        } finally {
+            connection = null;
+        }
+    }
+
+    /** Does not wait: a thread that is using or opening the connection gives it back afterwards. */
+    @Override
+    public void close() {
+        closed = true;
+        if (useLock.tryLock()) {
+            try {
+                release();
+            } finally {
+                useLock.unlock();
+            }
+        }
+    }
+}

@@ -1,0 +1,92 @@
+package dev.lockstep.readthrough.internal.log;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Map;
+import java.util.function.DoubleSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Creates readers of one database's change log (WAL or binlog), and holds what they share.
+ *
+ * @param schemas the application's search path for unqualified table names
+ * @param gateSql how to query the gate, the cache's state row in {@code lockstep_gate}
+ * @param maxSlotWalBytes how much WAL a PostgreSQL replication slot may retain
+ * @param nanoClock monotonic nanoseconds
+ * @param random from 0 to 1
+ */
+public record ChangeLogFactory(
+        boolean isMysql,
+        Supplier<Login> logins,
+        List<String> schemas,
+        GateSql gateSql,
+        LongSupplier maxSlotWalBytes,
+        LongSupplier nanoClock,
+        DoubleSupplier random) {
+
+    static final String URL_SETTING_HINT = "see lockstep.follow.url, or CachedDatabase.followAs";
+
+    private static final int MYSQL_LOCK_WAIT_TIMEOUT = 1205;
+
+    private static final String BINLOG_CLIENT = "com.github.shyiko.mysql.binlog.BinaryLogClient";
+
+    /** The {@link #schemas} of one of the application's connections. */
+    public static List<String> schemasOf(Connection connection, boolean isMysql) throws SQLException {
+        return Row.queryAll(connection, isMysql ? "select database()" : "select unnest(current_schemas(false))")
+                .stream()
+                .map(row -> row.text(0))
+                .toList();
+    }
+
+    /** Creates a log that is not yet open. */
+    public ChangeLog newLog(Map<String, List<Rule>> rulesByCache) throws WrongSetUpException {
+        if (isMysql) {
+            requireClass(BINLOG_CLIENT, "io.debezium:mysql-binlog-connector-java:0.41.5");
+            return new MysqlLog(this, rulesByCache);
+        }
+        requireClass("org.postgresql.PGConnection", "org.postgresql:postgresql");
+        return new PostgresLog(this, rulesByCache);
+    }
+
+    private static void requireClass(String type, String dependency) throws WrongSetUpException {
+        try {
+            Class.forName(type, false, ChangeLogFactory.class.getClassLoader());
+        } catch (ClassNotFoundException e) {
+            throw new WrongSetUpException(
+                    "The library that reads this database's log is missing. Add the dependency " + dependency);
+        }
+    }
+
+    /** A positive number that no other process has drawn. */
+    public long newToken() {
+        return 1 + (long) (random.getAsDouble() * (1L << 53));
+    }
+
+    String gateAccessMessage(SQLException cause) {
+        return "The follower cannot use the table " + gateSql.table() + " ("
+                + String.valueOf(cause.getMessage()).lines().findFirst().orElse("") + ")";
+    }
+
+    /** Parses the result of {@link #gateQuery}: the state, the server, and whether it refuses writes. Throws if it does. */
+    static ChangeLog.GateReply parseGateRow(Row row) throws SQLException {
+        if (row.isTrue(2)) {
+            throw new SQLException(
+                    "The follower's connection leads to a replica, or to a former primary. Expected the primary: "
+                            + URL_SETTING_HINT);
+        }
+        return new ChangeLog.GateReply(row.text(0), row.text(1));
+    }
+
+    /** The query for {@link #parseGateRow}. */
+    String gateQuery() {
+        return "select state, " + gateSql.serverIdExpression() + ", " + gateSql.refusesWritesExpression() + " from "
+                + gateSql.table() + " where id = 1";
+    }
+
+    /** Whether a statement timed out waiting for a lock, as during a backup or a migration. */
+    public static boolean isLockTimeout(SQLException failure) {
+        return "55P03".equals(failure.getSQLState()) || failure.getErrorCode() == MYSQL_LOCK_WAIT_TIMEOUT;
+    }
+}

@@ -1,0 +1,131 @@
+package dev.lockstep.readthrough.internal.log;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Decodes the messages of PostgreSQL's pgoutput plugin, version 1, into cache invalidations. Confined to the thread that reads them. */
+final class PgOutputDecoder {
+
+    static final String HEARTBEAT_PREFIX = "lockstep";
+
+    private final Map<Integer, List<PostgresTables.Dependency>> dependenciesByOid;
+    private final ChangeBuffer buffer;
+    private final Map<Integer, List<String>> columnNamesByOid = new HashMap<>();
+
+    PgOutputDecoder(Map<Integer, List<PostgresTables.Dependency>> dependenciesByOid, ChangeBuffer buffer) {
+        this.dependenciesByOid = dependenciesByOid;
+        this.buffer = buffer;
+    }
+
+    /** Returns whether the message was a heartbeat, a token that a log reader committed to measure its progress. */
+    boolean decode(ByteBuffer message) throws LogGapException {
+        char kind = (char) message.get();
+        switch (kind) {
+            // Begin: the transaction ID follows the LSN and the timestamp.
+            case 'B' -> buffer.beginTransaction(message.getInt(message.position() + 2 * Long.BYTES));
+            case 'R' -> decodeRelation(message);
+            case 'I', 'U', 'D' -> decodeRowChange(message);
+            case 'T' -> decodeTruncate(message);
+            case 'M' -> {
+                return decodeHeartbeat(message);
+            }
+            case 'C', 'O', 'Y' -> {} // a commit, an origin, a type
+            default ->
+                throw new LogGapException(ClearCause.NO_KEYS, "the log has a message of the unknown type " + kind);
+        }
+        return false;
+    }
+
+    private void decodeRelation(ByteBuffer message) {
+        int tableOid = message.getInt();
+        readCString(message); // its schema
+        readCString(message); // its name
+        message.get(); // its replica identity
+        List<String> names = new ArrayList<>();
+        for (int left = message.getShort(); left > 0; left--) {
+            message.get();
+            names.add(readCString(message));
+            message.getLong(); // its type
+        }
+        columnNamesByOid.put(tableOid, names);
+    }
+
+    private void decodeRowChange(ByteBuffer message) {
+        int tableOid = message.getInt();
+        for (PostgresTables.Dependency dependency : dependenciesByOid.getOrDefault(tableOid, List.of())) {
+            if (dependency.column() == null) {
+                buffer.addClear(dependency.cache(), ClearCause.TABLE, dependency.table());
+            } else if (!readKeys(
+                    message.duplicate(),
+                    columnNamesByOid.getOrDefault(tableOid, List.of()).indexOf(dependency.column()),
+                    dependency)) {
+                buffer.addClear(
+                        dependency.cache(),
+                        ClearCause.NO_KEYS,
+                        "the log lacks the column " + dependency.column() + " of " + dependency.table());
+            }
+        }
+    }
+
+    /** Reads up to two rows, the old and the new one. Returns whether any had the column. */
+    private boolean readKeys(ByteBuffer rows, int keyColumnIndex, PostgresTables.Dependency dependency) {
+        boolean hasKey = false;
+        while (keyColumnIndex >= 0 && rows.hasRemaining()) {
+            rows.get();
+            for (int i = 0, count = rows.getShort(); i < count; i++) {
+                byte kind = rows.get(); // text, null, or unchanged and stored out of line
+                hasKey |= i == keyColumnIndex && kind != 'u';
+                if (kind == 't' && i == keyColumnIndex) {
+                    buffer.addKey(dependency.cache(), readLengthPrefixed(rows));
+                } else if (kind == 't') {
+                    int length = rows.getInt();
+                    rows.position(rows.position() + length);
+                }
+            }
+        }
+        return hasKey;
+    }
+
+    private void decodeTruncate(ByteBuffer message) {
+        int tableCount = message.getInt();
+        message.get();
+        for (int i = 0; i < tableCount; i++) {
+            dependenciesByOid
+                    .getOrDefault(message.getInt(), List.of())
+                    .forEach(
+                            dependency -> buffer.addClear(dependency.cache(), ClearCause.TRUNCATE, dependency.table()));
+        }
+    }
+
+    private boolean decodeHeartbeat(ByteBuffer message) {
+        // Skip the flags and the LSN.
+        message.position(message.position() + 1 + Long.BYTES);
+        String token = readCString(message).equals(HEARTBEAT_PREFIX) ? readLengthPrefixed(message) : "";
+        boolean isHeartbeat = token.matches("[0-9]{1,18}"); // any user may write a message
+        if (isHeartbeat) {
+            buffer.addHeartbeat(Long.parseLong(token));
+        }
+        return isHeartbeat;
+    }
+
+    private static String readLengthPrefixed(ByteBuffer message) {
+        byte[] bytes = new byte[message.getInt()];
+        message.get(bytes);
+        return new String(bytes, UTF_8);
+    }
+
+    private static String readCString(ByteBuffer message) {
+        int length = 0;
+        while (message.get(message.position() + length) != 0) {
+            length++;
+        }
+        byte[] bytes = new byte[length];
+        message.get(bytes).get();
+        return new String(bytes, UTF_8);
+    }
+}

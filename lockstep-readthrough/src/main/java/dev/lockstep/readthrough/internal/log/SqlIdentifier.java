@@ -1,0 +1,47 @@
+package dev.lockstep.readthrough.internal.log;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** The name of a schema, a table or a column, as the user has written it. */
+public record SqlIdentifier(String text, boolean quoted) {
+
+    /** Reads a name that may have the quotes of either database. */
+    static SqlIdentifier parse(String written) {
+        String quote = written.substring(0, 1);
+        return quote.equals("\"") || quote.equals("`")
+                ? new SqlIdentifier(written.substring(1, written.length() - 1).replace(quote + quote, quote), true)
+                : new SqlIdentifier(written, false);
+    }
+
+    /** Folds an unquoted name to lower case, as PostgreSQL does. */
+    SqlIdentifier foldedForPostgresql() {
+        return quoted ? this : new SqlIdentifier(text.toLowerCase(Locale.ROOT), true);
+    }
+
+    /**
+     * The one of the database's names that is meant; null if there is none, or several fit.
+     *
+     * @param likePostgresql whether a name without quotes stands for lower case, and one with quotes only for itself
+     */
+    @Nullable
+    String resolveAmong(Collection<String> names, boolean likePostgresql) {
+        String preferred = likePostgresql && !quoted ? text.toLowerCase(Locale.ROOT) : text;
+        List<String> similar =
+                names.stream().filter(text::equalsIgnoreCase).distinct().toList();
+        if (similar.contains(preferred)) {
+            return preferred;
+        }
+        if (similar.contains(text)) {
+            return text;
+        }
+        return similar.size() == 1 && !(likePostgresql && quoted) ? similar.get(0) : null;
+    }
+
+    @Override
+    public String toString() {
+        return quoted ? '"' + text.replace("\"", "\"\"") + '"' : text;
+    }
+}

@@ -1,0 +1,60 @@
+package dev.lockstep.readthrough.internal.log;
+
+import java.util.Collection;
+import java.util.Locale;
+import java.util.regex.Pattern;
+
+/** Classifies an SQL statement in the binlog by its effect on the followed tables, those that caches depend on. */
+enum StatementEffect {
+    HARMLESS,
+    /** It may have changed any rows, also by a trigger. */
+    CHANGES_ROWS,
+    /** It may have changed the definition of a followed table, too. */
+    CHANGES_TABLE;
+
+    static final Pattern MATCH_NOTHING = Pattern.compile("(?!)");
+
+    private static final int MAX_PREFIX_CHARS = 2_000;
+    private static final String COMMENTS = "(?:\\s|/\\*(?!M?!).*?\\*/|/\\*M?!\\d*)*+";
+
+    /** Amazon RDS writes its own tables by statements. */
+    private static final Pattern NO_CHANGE = Pattern.compile(
+            "(?is)(begin|commit|rollback|savepoint|xa (start|end|rollback)|# dummy|grant|revoke|flush|analyze|optimize|create table"
+                    + "|(insert into|delete from|update) mysql\\.rds_\\w+)\\b");
+
+    private static final Pattern DDL = Pattern.compile("(?is)(create|alter|drop|rename|truncate)\\b");
+    private static final Pattern SCHEMA_DDL =
+            Pattern.compile("(?is)(drop|create\\s+or\\s+replace)\\b.*\\b(database|schema)\\b");
+    private static final Pattern PLAIN_NAME = Pattern.compile("[A-Za-z0-9_]+");
+
+    /** Matches these names as whole words. If one has special characters, which SQL can spell in several ways, it matches everything. */
+    static Pattern namePattern(Collection<String> tables) {
+        return Pattern.compile(
+                tables.stream().allMatch(PLAIN_NAME.asMatchPredicate())
+                        ? "(?i)(?<![A-Za-z_])(" + String.join("|", tables) + ")\\b"
+                        : "");
+    }
+
+    static StatementEffect of(String sql, Pattern followedTables) {
+        String prefix = prefixAfterComments(sql);
+        if (NO_CHANGE.matcher(prefix).lookingAt()) {
+            return HARMLESS;
+        }
+        if (prefix.matches("(?is)(insert|update|delete|replace|xa commit)\\b.*")) {
+            return CHANGES_ROWS;
+        }
+        if (followedTables.matcher(sql).find() || SCHEMA_DDL.matcher(prefix).lookingAt()) {
+            return CHANGES_TABLE;
+        }
+        return DDL.matcher(prefix).lookingAt() ? HARMLESS : CHANGES_ROWS;
+    }
+
+    private static String prefixAfterComments(String sql) {
+        return sql.substring(0, Math.min(sql.length(), MAX_PREFIX_CHARS)).replaceFirst("(?s)^" + COMMENTS, "");
+    }
+
+    /** The only part that is shown to the user, since the rest may contain data. */
+    static String firstWord(String sql) {
+        return prefixAfterComments(sql).replaceFirst("(?s)[^A-Za-z].*", "").toUpperCase(Locale.ROOT);
+    }
+}

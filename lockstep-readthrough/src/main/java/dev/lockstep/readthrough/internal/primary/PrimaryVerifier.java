@@ -1,0 +1,168 @@
+package dev.lockstep.readthrough.internal.primary;
+
+import dev.lockstep.readthrough.internal.jdbc.Dialect;
+import dev.lockstep.readthrough.internal.support.Warnings;
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Verifies that the database's primary answers the reads of a connection.
+ *
+ * <p>Every cache load is verified, since a server may become a replica while its connections stay open. The query looks like a plain read,
+ * so that a proxy routes it like the load. A proxy that splits reads from writes may route each statement differently. Once one is
+ * detected, each load is pinned to the primary by a transaction that the proxy treats as a write.
+ */
+public final class PrimaryVerifier {
+
+    private static final Logger log = LoggerFactory.getLogger(PrimaryVerifier.class);
+
+    /** A proxy that sends a fifth of the statements to replicas passes this many probes once in 1,000 times. */
+    private static final int PROBE_COUNT = 32;
+
+    /** @param forbidsDirtyReads false also if that is not known */
+    public record ServerStatus(String server, boolean readOnly, boolean forbidsDirtyReads) {}
+
+    public final PrimaryTracker tracker;
+    public final PrimarySearch.Failures failedSearches;
+    private final String readRouteQuery;
+    private final String writeRouteQuery;
+
+    /** The complete read queries by their isolation expression, which may differ between the servers of one pool. */
+    private final Map<String, String> readQueries = new ConcurrentHashMap<>();
+
+    private final Warnings warnings = new Warnings();
+    private volatile boolean readWriteSplit;
+
+    /** Loads are probed separately, since they may use another DataSource than the cache's dedicated connection. */
+    private volatile boolean loadsProbed;
+
+    public PrimaryVerifier(PrimaryTracker tracker) {
+        this.tracker = tracker;
+        failedSearches = new PrimarySearch.Failures(tracker);
+        Dialect dialect = tracker.dialect;
+        writeRouteQuery =
+                "select " + dialect.serverIdExpression() + ", " + dialect.refusesWritesExpression() + ", false";
+        readRouteQuery = "select " + dialect.serverIdExpression() + ", " + dialect.mayRefuseWritesExpression() + ", ";
+    }
+
+    /** Looks for a proxy that chooses a server for each statement, before a load can pass its check by luck. */
+    public boolean detectReadWriteSplit(Connection connection) throws SQLException {
+        String writeServer = queryStatus(connection, writeRouteQuery).server;
+        for (int i = 0; i < PROBE_COUNT && !readWriteSplit; i++) {
+            String readServer = queryReadRoute(connection).server;
+            if (!readServer.equals(writeServer)) {
+                writeServer = queryStatus(connection, writeRouteQuery)
+                        .server; // a pooler may have moved the connection to a new primary
+                if (!readServer.equals(writeServer)) {
+                    markReadWriteSplit();
+                }
+            }
+        }
+        return readWriteSplit;
+    }
+
+    /** Whether a proxy was seen to send reads to other servers than writes. */
+    public boolean isReadWriteSplit() {
+        return readWriteSplit;
+    }
+
+    /** Prepares a connection in autocommit for a load. May begin a transaction on it. */
+    public ReadOrigin prepareForLoad(Connection connection) throws SQLException {
+        if (!loadsProbed) {
+            detectReadWriteSplit(connection);
+            loadsProbed = true;
+        }
+        if (readWriteSplit) {
+            return pinToPrimary(connection);
+        }
+        ServerStatus readRoute = queryReadRoute(connection);
+        if (isPrimary(readRoute)) {
+            return new ReadOrigin(ReadOrigin.Kind.PRIMARY, readRoute.server);
+        }
+        ReadOrigin pinned = pinToPrimary(connection);
+        if (pinned.server().equals(readRoute.server)) {
+            connection.rollback();
+            connection.setAutoCommit(true);
+            return checkForSuccessor(connection, pinned);
+        }
+        markReadWriteSplit();
+        return pinned;
+    }
+
+    /** Makes a proxy treat the connection's transaction as a write. Begins one if there is none. */
+    public ReadOrigin pinToPrimary(Connection connection) throws SQLException {
+        connection.setAutoCommit(false);
+        ServerStatus writeRoute = queryStatus(connection, writeRouteQuery);
+        return classify(queryReadRoute(connection), writeRoute);
+    }
+
+    public ServerStatus queryReadRoute(Connection connection) throws SQLException {
+        String isolation = tracker.dialect.forbidsDirtyReadsExpression(connection);
+        return queryStatus(connection, readQueries.computeIfAbsent(isolation, readRouteQuery::concat));
+    }
+
+    /** Where the reads of a connection go, as it is now. */
+    public ReadOrigin originOf(Connection connection) throws SQLException {
+        return originOf(connection, queryReadRoute(connection));
+    }
+
+    public ReadOrigin originOf(Connection connection, ServerStatus readRoute) throws SQLException {
+        return isPrimary(readRoute)
+                ? new ReadOrigin(ReadOrigin.Kind.PRIMARY, readRoute.server)
+                : classify(readRoute, queryStatus(connection, writeRouteQuery));
+    }
+
+    /** Checks whether an unknown server is the new primary. The connection must not be in a transaction. */
+    public ReadOrigin checkForSuccessor(Connection connection, ReadOrigin origin) {
+        return origin.kind() == ReadOrigin.Kind.OTHER && tracker.tryAcceptSuccessor(connection, origin.server())
+                ? new ReadOrigin(ReadOrigin.Kind.SUCCESSOR, origin.server())
+                : origin;
+    }
+
+    private void markReadWriteSplit() {
+        if (!readWriteSplit) {
+            readWriteSplit = true;
+            log.debug("A proxy splits reads from writes, so each load now runs in a transaction");
+        }
+    }
+
+    private boolean isPrimary(ServerStatus readRoute) {
+        return !readRoute.readOnly && tracker.isPrimary(readRoute.server);
+    }
+
+    private ReadOrigin classify(ServerStatus readRoute, ServerStatus writeRoute) {
+        ReadOrigin origin = tracker.classify(writeRoute.server, writeRoute.readOnly);
+        if (!readRoute.server.equals(writeRoute.server)) {
+            markReadWriteSplit();
+            return new ReadOrigin(ReadOrigin.Kind.SPLIT_BY_PROXY, readRoute.server);
+        }
+        if (writeRoute.readOnly || origin.kind() == ReadOrigin.Kind.FORMER_PRIMARY) {
+            tracker.suspectReplicaConnections();
+        }
+        return origin;
+    }
+
+    /** Whether there is no sign that any connection reads from another server. */
+    boolean allReadsReachPrimary() {
+        if (readWriteSplit) {
+            warnings.warnOnce(
+                    "A proxy sends reads of this database to replicas, so a value is not kept if Lockstep does not see the connection"
+                            + " of its load. Let the proxy send this application's reads to the primary, and restart the application");
+        }
+        return !readWriteSplit && !tracker.areReplicaConnectionsSuspected();
+    }
+
+    private static ServerStatus queryStatus(Connection connection, String query) throws SQLException {
+        try (PreparedStatement statement = connection.prepareStatement(query);
+                ResultSet row = statement.executeQuery()) {
+            row.next();
+            return new ServerStatus(row.getString(1), row.getBoolean(2), row.getBoolean(3));
+        }
+    }
+}

@@ -1,0 +1,133 @@
+package dev.lockstep.readthrough.internal.protocol;
+
+import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
+import dev.lockstep.topology.SlotRange;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * This process's last read of the gate, the database row that holds the epoch ID that valid Redis entries carry, per slot range. Times are
+ * from the process's monotonic clock.
+ *
+ * <p>A snapshot is trusted for {@link #VALIDITY_NANOS}, counted from before its query. So once a process has known an epoch for that long,
+ * no process still trusts an older one. Writers wait for this before they commit.
+ *
+ * @param version the row's version
+ * @param queriedAtNanos the time just before the query
+ * @param firstSeenNanosById when this process first read each epoch ID and lease revision. An epoch that directly follows closed slots
+ *     (where caching was disabled) inherits their time
+ */
+public record GateSnapshot(GateState state, long version, long queriedAtNanos, Map<String, Long> firstSeenNanosById) {
+
+    /** Must be shorter than a failover. The process reads the gate again before this time ends. */
+    public static final long VALIDITY_NANOS = Duration.ofSeconds(1).toNanos();
+
+    public GateSnapshot {
+        firstSeenNanosById = Map.copyOf(firstSeenNanosById);
+    }
+
+    /**
+     * The first state that this process has read.
+     *
+     * @param repliedAtNanos when the reply came
+     */
+    public static GateSnapshot first(GateState state, long version, long queriedAtNanos, long repliedAtNanos) {
+        Map<String, Long> firstSeenNanos = new HashMap<>();
+        state.epochs().forEach(epoch -> firstSeenNanos.put(epoch.epochId(), repliedAtNanos));
+        state.leases().forEach(lease -> firstSeenNanos.put(lease.revision(), repliedAtNanos));
+        return new GateSnapshot(state, version, queriedAtNanos, firstSeenNanos);
+    }
+
+    /** Applies another read. Replies may arrive out of order, so the later query wins. */
+    public GateSnapshot updatedWith(GateState newState, long newVersion, long newQueriedAtNanos, long repliedAtNanos) {
+        if (newQueriedAtNanos - queriedAtNanos < 0) {
+            return this;
+        }
+        if (newState.equals(state)) {
+            return new GateSnapshot(state, newVersion, newQueriedAtNanos, firstSeenNanosById);
+        }
+        // A state that this process has missed may have been open, and others may still trust it.
+        boolean isNextVersion = newVersion == version + 1;
+        Map<String, Long> firstSeenNanos = new HashMap<>();
+        for (int i = 0; i < newState.epochs().size(); i++) {
+            String epochId = newState.epochs().get(i).epochId();
+            Long previousNanos = firstSeenNanosById.get(epochId);
+            long sinceNanos = previousNanos != null
+                    ? previousNanos
+                    : isNextVersion ? closedSinceNanos(newState.range(i), repliedAtNanos) : repliedAtNanos;
+            firstSeenNanos.merge(epochId, sinceNanos, (one, other) -> one - other > 0 ? one : other);
+        }
+        for (NearLease lease : newState.leases()) {
+            firstSeenNanos.put(lease.revision(), firstSeenNanosById.getOrDefault(lease.revision(), repliedAtNanos));
+        }
+        return new GateSnapshot(newState, newVersion, newQueriedAtNanos, firstSeenNanos);
+    }
+
+    /**
+     * Since when this process has known all these slots as closed, or the fallback if one is open. The epoch that reopens them makes no
+     * writer wait again, since every older snapshot that is still trusted has them closed.
+     */
+    private long closedSinceNanos(SlotRange slots, long fallbackNanos) {
+        Long latestNanos = null;
+        for (SlotEpoch old : state.epochsOverlapping(slots)) {
+            if (!old.isClosed()) {
+                return fallbackNanos;
+            }
+            long sinceNanos = knownSinceNanos(old);
+            latestNanos = latestNanos == null || sinceNanos - latestNanos > 0 ? (Long) sinceNanos : latestNanos;
+        }
+        return latestNanos == null ? fallbackNanos : latestNanos;
+    }
+
+    /** The same state, which no read may trust any more. */
+    public GateSnapshot expired() {
+        return new GateSnapshot(state, version, queriedAtNanos - VALIDITY_NANOS, firstSeenNanosById);
+    }
+
+    /** Whether a read that begins now may trust this state. */
+    public boolean isValidAt(long nowNanos) {
+        return nowNanos - queriedAtNanos < VALIDITY_NANOS;
+    }
+
+    /**
+     * How long a writer must wait between a deletion and its commit, for near caches to drop the key. While a lease is new this is the
+     * maximum, since other processes may still use the previous one.
+     */
+    public long nearWaitNanos(int leaseId, long nowNanos) {
+        NearLease lease = state.lease(leaseId);
+        if (lease == null) {
+            return 0;
+        }
+        return isKnownFor(VALIDITY_NANOS, lease, nowNanos)
+                ? TimeUnit.MILLISECONDS.toNanos(lease.millis())
+                : NearLease.MAX_DURATION.toNanos();
+    }
+
+    /** Whether all writers wait long enough for a near cache with a lease of this length. */
+    public boolean allowsNearHits(int leaseId, long leaseNanos, long nowNanos) {
+        NearLease lease = state.lease(leaseId);
+        return lease != null
+                && TimeUnit.MILLISECONDS.toNanos(lease.millis()) >= leaseNanos
+                && isKnownFor(VALIDITY_NANOS + leaseNanos, lease, nowNanos);
+    }
+
+    private boolean isKnownFor(long durationNanos, NearLease lease, long nowNanos) {
+        Long sinceNanos = firstSeenNanosById.get(lease.revision());
+        return sinceNanos != null && nowNanos - sinceNanos >= durationNanos;
+    }
+
+    /** Since when this process has known the epoch of a slot. */
+    public long knownSinceNanos(int slot) {
+        return knownSinceNanos(state.epochAt(slot));
+    }
+
+    long knownSinceNanos(SlotEpoch epoch) {
+        Long sinceNanos = firstSeenNanosById.get(epoch.epochId());
+        if (sinceNanos == null) {
+            throw new IllegalArgumentException("Not a statement of this gate: " + epoch);
+        }
+        return sinceNanos;
+    }
+}

@@ -1,0 +1,109 @@
+package dev.lockstep.readthrough.internal.read;
+
+import dev.lockstep.readthrough.Agreement;
+import dev.lockstep.readthrough.internal.format.EntryFormat;
+import dev.lockstep.readthrough.internal.format.KeyText;
+import dev.lockstep.readthrough.internal.protocol.EntryReply;
+import dev.lockstep.readthrough.internal.protocol.ReadState;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RedisEntries;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lets a soon-equal cache notice invalidations by legacy writers, which run Lockstep's first release.
+ *
+ * <p>Some keys, such as sets, are stored under a normalized name. A legacy writer deletes only the key's plain {@code toString()}, and a
+ * soon-equal cache cannot tell whether such a writer is running. So readers keep a <em>guard key</em> under the plain name, and use the
+ * value only while the guard exists.
+ *
+ * <p>A reader that finds no guard sets a claim (a unique placeholder) there, deletes the value, and then turns its claim into the guard. If
+ * a writer's deletion preceded the claim, the stale value is now gone. If it comes later, it removes the claim or the guard.
+ */
+public final class LegacyKeyGuard {
+
+    /** Not a valid cached value, so legacy readers overwrite it. */
+    static final String GUARD_VALUE = "T";
+
+    private final CacheConfig<?> spec;
+    private final RedisEntries entries;
+
+    public LegacyKeyGuard(CacheConfig<?> spec, RedisEntries entries) {
+        this.spec = spec;
+        this.entries = entries;
+    }
+
+    /** The guard's Redis key; null if the key needs none. */
+    @Nullable
+    String guardKeyFor(Keyspace keyspace, Object key, KeyText text) {
+        return text.isNormalized() && spec.agreement() == Agreement.SOON_EQUAL
+                ? keyspace.legacyKey(key).key()
+                : null;
+    }
+
+    boolean isSet(String guardKey) {
+        return GUARD_VALUE.equals(
+                entries.get(guardKey).toCompletableFuture().join().text());
+    }
+
+    /**
+     * Ensures that the guard is set, and then runs the read.
+     *
+     * @return the read's reply; the claim of another reader that is setting the guard; or else {@link EntryReply#UNAVAILABLE}
+     */
+    CompletionStage<EntryReply> readGuarded(
+            String guardKey, RedisKey valueKey, ReadState state, Supplier<CompletionStage<EntryReply>> read) {
+        String claim = state.claim();
+        String epochId = state.keyEpoch().epochId();
+        return claimGuardKey(guardKey, claim, epochId)
+                .thenCompose(reply -> claim.equals(reply.text())
+                        ? deleteValueAndSetGuard(guardKey, valueKey, claim)
+                        : completed(reply))
+                .thenCompose(reply -> GUARD_VALUE.equals(reply.text())
+                        ? read.get()
+                        : completed(EntryFormat.isClaim(reply.text(), epochId) ? reply : EntryReply.UNAVAILABLE));
+    }
+
+    /** Sets the claim, unless the key holds the guard or another claim. Returns what is there afterwards. */
+    private CompletionStage<EntryReply> claimGuardKey(String guardKey, String claim, String epochId) {
+        return entries.getOrClaim(guardKey, claim, spec.claimTtlMillis()).thenCompose(reply -> {
+            String current = reply.text();
+            if (current == null) {
+                return completed(
+                        reply.replicationId().isEmpty() ? reply : new EntryReply(claim, reply.replicationId()));
+            }
+            return current.equals(GUARD_VALUE) || EntryFormat.isClaim(current, epochId)
+                    ? completed(reply)
+                    : entries.compareAndSet(guardKey, current, claim, spec.claimTtlMillis());
+        });
+    }
+
+    private CompletionStage<EntryReply> deleteValueAndSetGuard(String guardKey, RedisKey valueKey, String claim) {
+        return entries.delete(List.of(valueKey.key()))
+                .thenCompose(replicationId -> replicationId.isEmpty()
+                        ? completed(EntryReply.UNAVAILABLE)
+                        : entries.compareAndSet(guardKey, claim, GUARD_VALUE, spec.maxLoadMillis()))
+                .thenApply(reply -> {
+                    if (reply.replicationId().isEmpty()) {
+                        entries.compareAndDelete(guardKey, claim); // other readers would wait for it
+                    }
+                    return reply;
+                });
+    }
+
+    /** Gives the guard, if there is one, the TTL of the value that is being stored. */
+    void extendTtl(@Nullable String guardKey, long ttlMillis) {
+        if (guardKey != null) {
+            entries.compareAndSet(guardKey, GUARD_VALUE, GUARD_VALUE, ttlMillis);
+        }
+    }
+
+    private static CompletionStage<EntryReply> completed(EntryReply reply) {
+        return CompletableFuture.completedFuture(reply);
+    }
+}

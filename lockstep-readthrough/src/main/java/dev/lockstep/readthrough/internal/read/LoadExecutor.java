@@ -1,0 +1,225 @@
+package dev.lockstep.readthrough.internal.read;
+
+import dev.lockstep.readthrough.Agreement;
+import dev.lockstep.readthrough.LoadException;
+import dev.lockstep.readthrough.Loader;
+import dev.lockstep.readthrough.ValueCodec;
+import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
+import dev.lockstep.readthrough.internal.primary.PrimarySearch;
+import dev.lockstep.readthrough.internal.primary.PrimaryVerifier;
+import dev.lockstep.readthrough.internal.primary.ReadOrigin;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongSupplier;
+import javax.sql.DataSource;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs a cache's loader on connections of the application's pool, after verifying that they lead to the primary.
+ *
+ * <p>Concurrent loads of a key are coalesced within this process. A caller shares only a load that began after its read, and that the
+ * primary answered, so the result cannot be stale.
+ */
+public final class LoadExecutor<K, V> {
+
+    /**
+     * @param payload the encoded value, or a map of them
+     * @param cacheable false if the server that answered is not known as the primary
+     * @param durationNanos how long the connection check and the loader took
+     */
+    record LoadResult<T>(T payload, boolean cacheable, long durationNanos) {}
+
+    private record InFlightLoad(long startNanos, CompletableFuture<LoadResult<String>> result) {}
+
+    private interface Work<T> {
+        T run(Connection connection) throws Exception;
+    }
+
+    private final DataSource dataSource;
+    private final Loader<K, V> loader;
+    private final ValueCodec<V> codec;
+    private final Agreement agreement;
+    final ConnectionChecks connectionChecks;
+    public final ReplicaLoadHandler replicaPolicy;
+    private final LongSupplier nanoClock;
+    private final ConcurrentMap<K, InFlightLoad> inFlightByKey = new ConcurrentHashMap<>();
+    public final LongAdder loadCount = new LongAdder();
+
+    public LoadExecutor(
+            DataSource dataSource,
+            Loader<K, V> loader,
+            CacheConfig<V> spec,
+            ConnectionChecks connectionChecks,
+            ReplicaLoadHandler replicaPolicy,
+            LongSupplier nanoClock) {
+        this.dataSource = dataSource;
+        this.loader = loader;
+        codec = spec.codec();
+        agreement = spec.agreement();
+        this.connectionChecks = connectionChecks;
+        this.replicaPolicy = replicaPolicy;
+        this.nanoClock = nanoClock;
+    }
+
+    /** Loads a key, or shares a load of it that began after this time and that the primary answered. */
+    LoadResult<String> load(K key, long startedAfterNanos) {
+        while (true) {
+            InFlightLoad ownLoad = new InFlightLoad(nanoClock.getAsLong(), new CompletableFuture<>());
+            InFlightLoad otherLoad = inFlightByKey.putIfAbsent(key, ownLoad);
+            if (otherLoad == null) {
+                return loadAndShare(key, ownLoad);
+            }
+            Throwable failure =
+                    otherLoad.result.handle((loaded, thrown) -> thrown).join();
+            if (otherLoad.startNanos - startedAfterNanos > 0) {
+                if (failure != null) {
+                    throw toUnchecked(failure);
+                }
+                LoadResult<String> shared = otherLoad.result.join();
+                // Load directly: while replicas answer, each caller would otherwise queue behind all earlier ones.
+                return shared.cacheable() ? shared : loadDirectly(key);
+            }
+        }
+    }
+
+    private LoadResult<String> loadAndShare(K key, InFlightLoad ownLoad) {
+        try {
+            LoadResult<String> loaded;
+            try {
+                loaded = loadDirectly(key);
+            } finally {
+                inFlightByKey.remove(key);
+            }
+            ownLoad.result.complete(loaded);
+            return loaded;
+        } catch (RuntimeException | Error e) {
+            ownLoad.result.completeExceptionally(e);
+            throw e;
+        }
+    }
+
+    /** Whether {@link #load} would first have to wait for a load that is too old to be shared. */
+    boolean hasOlderLoadInFlight(K key, long startedAfterNanos) {
+        InFlightLoad otherLoad = inFlightByKey.get(key);
+        return otherLoad != null && otherLoad.startNanos - startedAfterNanos <= 0;
+    }
+
+    /** Loads as a caller without a cache would: at once, and without sharing the result. */
+    LoadResult<String> loadDirectly(K key) {
+        loadCount.increment();
+        return withVerifiedConnection(connection -> Payload.encode(loader.load(connection, key), codec));
+    }
+
+    /** The payloads of many keys, loaded together. */
+    LoadResult<Map<K, String>> loadAll(Set<K> keys) {
+        loadCount.add(keys.size());
+        return withVerifiedConnection(connection -> {
+            Map<K, V> values = loader.loadAll(connection, new LinkedHashSet<>(keys));
+            Map<K, String> payloads = new HashMap<>();
+            keys.forEach(key -> payloads.put(key, Payload.encode(values.get(key), codec)));
+            return payloads;
+        });
+    }
+
+    private static RuntimeException toUnchecked(Throwable e) {
+        if (e instanceof RuntimeException unchecked) {
+            return unchecked;
+        }
+        if (e instanceof InterruptedException) {
+            Thread.currentThread().interrupt();
+        }
+        return new LoadException("The value could not be loaded: " + e.getMessage(), e);
+    }
+
+    /** Checks whether the DataSource leads to a primary, before a switchover can change that. */
+    public void probeDataSource() {
+        try (Connection connection = dataSource.getConnection()) {
+            boolean autocommit = connection.getAutoCommit();
+            try {
+                PrimaryVerifier verifier = prepareConnection(connection, autocommit);
+                if (verifier != null && verifier.prepareForLoad(connection).hasAllCommits()) {
+                    replicaPolicy.onPrimaryFound();
+                }
+            } finally {
+                restore(connection, autocommit);
+            }
+        } catch (SQLException | RuntimeException e) {
+            // The first load checks again, and reports the failure.
+        }
+    }
+
+    private <T> LoadResult<T> withVerifiedConnection(Work<T> work) {
+        if (agreement == Agreement.NEVER_OLDER) {
+            connectionChecks.awaitPrimary();
+        }
+        PrimarySearch search = null;
+        while (true) {
+            try (Connection connection = dataSource.getConnection()) {
+                boolean autocommit = connection.getAutoCommit();
+                try {
+                    long startNanos = nanoClock.getAsLong();
+                    PrimaryVerifier verifier = prepareConnection(connection, autocommit);
+                    if (verifier == null) {
+                        return runTimed(work, connection, true, startNanos);
+                    }
+                    ReadOrigin origin = verifier.prepareForLoad(connection);
+                    if (origin.hasAllCommits()) {
+                        replicaPolicy.onPrimaryFound();
+                        // Writers' locks were checked on the known primary, which says nothing about its successor.
+                        boolean cacheable =
+                                origin.kind() == ReadOrigin.Kind.PRIMARY || agreement == Agreement.SOON_EQUAL;
+                        return runTimed(work, connection, cacheable, startNanos);
+                    }
+                    search = search == null
+                            ? new PrimarySearch(verifier.failedSearches, replicaPolicy.searchGoal())
+                            : search;
+                    if (!search.discardIfWrongServer(connection, origin)) {
+                        return runTimed(
+                                work,
+                                connection,
+                                replicaPolicy.checkCacheable(origin, verifier.tracker.hasEverSeenPrimary()),
+                                startNanos);
+                    }
+                } finally {
+                    restore(connection, autocommit);
+                }
+            } catch (Exception e) {
+                throw toUnchecked(e);
+            }
+        }
+    }
+
+    private @Nullable PrimaryVerifier prepareConnection(Connection connection, boolean autocommit) throws SQLException {
+        if (!autocommit) {
+            connection.setAutoCommit(true);
+        }
+        return connectionChecks.verifierForLoad(connection, agreement);
+    }
+
+    private <T> LoadResult<T> runTimed(Work<T> work, Connection connection, boolean cacheable, long startNanos)
+            throws Exception {
+        T payload = work.run(connection);
+        return new LoadResult<>(payload, cacheable, nanoClock.getAsLong() - startNanos);
+    }
+
+    private static void restore(Connection connection, boolean autocommit) throws SQLException {
+        if (!connection.isClosed()) {
+            if (!connection.getAutoCommit()) {
+                connection.rollback();
+            }
+            if (connection.getAutoCommit() != autocommit) {
+                connection.setAutoCommit(autocommit);
+            }
+        }
+    }
+}

@@ -1,0 +1,99 @@
+package dev.lockstep.readthrough.internal.read;
+
+import dev.lockstep.readthrough.Namespace;
+import dev.lockstep.readthrough.internal.format.EntryFormat;
+import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.protocol.EntryReply;
+import dev.lockstep.readthrough.internal.protocol.Gate;
+import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
+import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RecentGenerations;
+import dev.lockstep.readthrough.internal.redis.RedisEntries;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.support.TimeAndRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Fetches the generation tokens of a {@link Namespace}'s parents. A token is a random ID in Redis that is deleted to clear its namespace.
+ * Each value stores its parents' tokens in its fingerprint, so clearing a parent invalidates it.
+ *
+ * <p>A reader gets the tokens first, then checks that no writer holds the parents' database locks, and then loads. So a concurrent clear
+ * either is noticed by its lock, or deletes the token afterwards.
+ */
+final class ParentGenerations {
+
+    static final CompletableFuture<@Nullable String> NO_PARENTS = CompletableFuture.completedFuture("");
+
+    private final Gate gate;
+    private final RedisEntries entries;
+    private final RecentGenerations recentGenerations;
+    private final UnresponsiveShards unresponsiveShards;
+    private final TimeAndRandom timeAndRandom;
+
+    ParentGenerations(
+            Gate gate,
+            RedisEntries entries,
+            RecentGenerations recentGenerations,
+            UnresponsiveShards unresponsiveShards,
+            TimeAndRandom timeAndRandom) {
+        this.gate = gate;
+        this.entries = entries;
+        this.recentGenerations = recentGenerations;
+        this.unresponsiveShards = unresponsiveShards;
+        this.timeAndRandom = timeAndRandom;
+    }
+
+    /** The parents' part of a value's fingerprint; null if a token is unavailable. Creates missing tokens. */
+    CompletableFuture<@Nullable String> fingerprintOf(Keyspace keyspace) {
+        CompletableFuture<@Nullable String> fingerprint = NO_PARENTS;
+        for (Keyspace parent : keyspace.parents()) {
+            fingerprint = fingerprint.thenCombine(currentGeneration(parent), ParentGenerations::append);
+        }
+        return fingerprint;
+    }
+
+    static @Nullable String append(@Nullable String fingerprint, @Nullable String generation) {
+        return fingerprint == null || generation == null ? null : fingerprint + Payload.PARENT_SEPARATOR + generation;
+    }
+
+    private CompletionStage<@Nullable String> currentGeneration(Keyspace parent) {
+        RedisKey generationKey = parent.generationKeyForChildren();
+        GenerationPolicy policy = parent.generationPolicy();
+        GateState state = gate.currentState();
+        SlotEpoch epoch = (state == null ? GateState.INITIAL : state).epochAt(generationKey.slot());
+        EntryReply cached = recentGenerations.get(generationKey.key());
+        String generation = cached == null ? null : validGeneration(cached, epoch, policy);
+        if (generation != null || epoch.isClosed() || unresponsiveShards.shouldSkip(epoch, epoch)) {
+            return CompletableFuture.completedFuture(generation);
+        }
+        long sentAtNanos = timeAndRandom.nanoClock().getAsLong();
+        return entries.get(generationKey.key())
+                .thenCompose(reply -> {
+                    if (!epoch.hasReplicationId(reply.replicationId())
+                            || validGeneration(reply, epoch, policy) != null) {
+                        return CompletableFuture.completedFuture(reply);
+                    }
+                    String text = EntryFormat.encodeGeneration(
+                            epoch.epochId(),
+                            policy.readerToken(timeAndRandom.uniqueIds().get()));
+                    return entries.compareAndSet(generationKey.key(), reply.text(), text, policy.ttlMillis());
+                })
+                .thenApply(reply -> {
+                    unresponsiveShards.recordReply(epoch, reply, sentAtNanos);
+                    recentGenerations.put(generationKey.key(), reply, sentAtNanos);
+                    return validGeneration(reply, epoch, policy);
+                });
+    }
+
+    /** The token in a reply; null if it is missing, unacceptable, or not of the slot's current epoch (which each Redis failover ends). */
+    static @Nullable String validGeneration(EntryReply reply, SlotEpoch epoch, GenerationPolicy policy) {
+        String generation = epoch.hasReplicationId(reply.replicationId())
+                ? EntryFormat.parseGeneration(reply.text(), epoch.epochId())
+                : null;
+        return generation != null && policy.accepts(generation) ? generation : null;
+    }
+}

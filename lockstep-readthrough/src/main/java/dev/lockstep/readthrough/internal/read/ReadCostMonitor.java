@@ -1,0 +1,82 @@
+package dev.lockstep.readthrough.internal.read;
+
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import dev.lockstep.readthrough.internal.support.Warnings;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/**
+ * Detects keys for which the cache is slower than the database, logs why, and lets them bypass the cache for a while. Also adapts how long
+ * a reader waits for another caller's load of the same key.
+ */
+final class ReadCostMonitor {
+
+    private static final long MIN_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+    private final Keyspace keyspace;
+    private final CacheConfig<?> spec;
+    private final LongSupplier nanoClock;
+    private final Warnings warnings;
+    private final BypassTracker bypass = new BypassTracker();
+    private volatile long adaptiveWaitNanos = Long.MAX_VALUE;
+
+    ReadCostMonitor(Keyspace keyspace, CacheConfig<?> spec, LongSupplier nanoClock, Warnings warnings) {
+        this.keyspace = keyspace;
+        this.spec = spec;
+        this.nanoClock = nanoClock;
+        this.warnings = warnings;
+    }
+
+    boolean isBypassed(RedisKey redisKey) {
+        return spec.mayBypass() && bypass.isBypassed(redisKey.key(), nanoClock.getAsLong());
+    }
+
+    /** Records a finished read; {@code loadNanos} is {@link Long#MAX_VALUE} if it had no load. */
+    void recordRead(RedisKey redisKey, long startNanos, boolean missed, long loadNanos) {
+        if (spec.mayBypass()
+                && bypass.recordRead(redisKey.key(), startNanos, nanoClock.getAsLong(), missed, loadNanos)) {
+            warnings.warnOnce(
+                    "A key of the cache {} is changed or missed so often that the database"
+                            + " answers sooner. Such keys bypass the cache while that lasts",
+                    keyspace);
+        }
+    }
+
+    /** Starts a bypass if a load exceeded the cache's maximum load time, and returns whether it did. */
+    boolean bypassIfTooSlow(RedisKey redisKey, long loadNanos) {
+        long loadMillis = TimeUnit.NANOSECONDS.toMillis(loadNanos);
+        if (loadMillis <= spec.maxLoadMillis()) {
+            return false;
+        }
+        warnings.warnOnce(
+                "A value of the cache {} took {} ms to load, and is not kept: longestLoad is {} ms. Raise it, or make the"
+                        + " load quicker",
+                keyspace,
+                loadMillis,
+                spec.maxLoadMillis());
+        bypass.startBypass(
+                redisKey.key(), nanoClock.getAsLong(), Math.max(BypassTracker.MIN_BYPASS_NANOS, 5 * loadNanos));
+        return true;
+    }
+
+    long adaptiveWaitNanos() {
+        return Math.min(adaptiveWaitNanos, spec.maxWaitNanos());
+    }
+
+    /** A quick load after a timeout shows that the other caller was blocked, perhaps by this one. A slow load raises the limit again. */
+    void onLoadAfterWaitTimeout(long loadNanos) {
+        adaptiveWaitNanos = Math.max(MIN_WAIT_NANOS, 2 * loadNanos);
+    }
+
+    void onWaitTimeout() {
+        if (spec.maxWaitNanos() > 0) {
+            warnings.warnOnce(
+                    "A read of the cache {} waited {} ms for another caller's load, and now loads by itself. If loads take"
+                            + " longer than that, raise waitForOthers",
+                    keyspace,
+                    TimeUnit.NANOSECONDS.toMillis(spec.maxWaitNanos()));
+        }
+    }
+}

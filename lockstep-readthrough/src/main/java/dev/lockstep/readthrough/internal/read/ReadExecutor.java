@@ -1,0 +1,557 @@
+package dev.lockstep.readthrough.internal.read;
+
+import dev.lockstep.readthrough.internal.follow.FollowedCache;
+import dev.lockstep.readthrough.internal.format.KeyText;
+import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.jdbc.WriterLocks;
+import dev.lockstep.readthrough.internal.protocol.EntryReply;
+import dev.lockstep.readthrough.internal.protocol.Gate;
+import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.protocol.ReadState;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RecentGenerations;
+import dev.lockstep.readthrough.internal.redis.RedisEntries;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import dev.lockstep.readthrough.internal.support.TimeAndRandom;
+import dev.lockstep.readthrough.internal.support.Warnings;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Performs the I/O of cache reads, as directed by the {@link ReadState} of each key. The keys of one call share a Redis pipeline, one lock
+ * check and one load.
+ *
+ * <p>On a miss, a read sets a <em>claim</em> (a unique placeholder) at the key, checks that no writer holds the key's database lock, loads,
+ * and replaces the claim by compare-and-set. Writers lock, delete the key, and then commit. So a load that races with a writer finds the
+ * lock held or loses its claim, and leaves no stale value.
+ *
+ * <p>A hit must match three things: the <em>gate</em>, a database row whose epoch changes with each Redis failover; the namespace's
+ * <em>generation token</em>, which is deleted to clear it; and the key's <em>fingerprint</em>, which distinguishes keys with the same Redis
+ * name.
+ *
+ * <p>To give up on Redis, a read passes {@code UNAVAILABLE} replies to its state, which leads to an uncached load.
+ */
+public final class ReadExecutor<K, V> {
+
+    private static final long INITIAL_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+    private static final long MAX_BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+    /** How long a lookup waits for another caller's load. */
+    public enum WaitMode {
+        NONE,
+        ADAPTIVE,
+        FULL
+    }
+
+    /** Receives each hit; must not block. */
+    public interface HitListener<K> {
+        void onHit(Keyspace keyspace, K key, String payload);
+    }
+
+    private final CacheConfig<V> spec;
+    private final @Nullable FollowedCache followedCache;
+    private final Gate gate;
+    private final RedisEntries entries;
+    private final UnresponsiveShards unresponsiveShards;
+    private final RecentGenerations recentGenerations;
+    private final ParentGenerations parentGenerations;
+    private final LoadExecutor<K, V> loads;
+    private final TimeAndRandom timeAndRandom;
+    private final HitListener<K> hitListener;
+
+    public final LongAdder hits = new LongAdder();
+    public final LongAdder unfilled = new LongAdder();
+    public final LongAdder waits = new LongAdder();
+
+    private final ActiveClaims activeClaims;
+    private final LegacyKeyGuard legacyGuard;
+    private final ReadCostMonitor costMonitor;
+    private final Warnings warnings;
+
+    /** The read of one key. */
+    private final class Read implements LookupResult.Claim {
+        final Keyspace keyspace;
+        final K key;
+        final KeyText keyText;
+        final long startNanos = timeAndRandom.nanoClock().getAsLong();
+        final RedisKey valueKey;
+        final RedisKey generationKey;
+        /** A second key, whose absence shows that a writer of Lockstep's first release changed the value; null if not needed. */
+        final @Nullable String guardKey;
+
+        ReadState state;
+        CompletableFuture<@Nullable String> parentFingerprint = ParentGenerations.NO_PARENTS;
+
+        /** When the wait for another reader's load must end; 0 while there was none. */
+        long waitDeadlineNanos;
+
+        long sentAtNanos;
+
+        @Nullable
+        CompletionStage<EntryReply> pendingReply;
+
+        /** Null if the generation token was cached in this process. */
+        @Nullable
+        CompletionStage<EntryReply> pendingGeneration;
+
+        @Nullable
+        EntryReply cachedGeneration;
+
+        @Nullable
+        V value;
+
+        /** Whether it found no value in a Redis that answered. */
+        boolean missed;
+
+        long loadStartNanos;
+
+        /** How often the database's primary had changed when the load began. */
+        long primaryChangeCount;
+        /** Whether it waits past its deadline, for a load of this process. */
+        boolean waitExtended;
+
+        boolean waitsAdaptively;
+        boolean waitTimedOut;
+
+        Read(Keyspace keyspace, K key) {
+            this.keyspace = keyspace;
+            this.key = key;
+            keyText = keyspace.textOf(key);
+            valueKey = keyspace.valueKey(keyText);
+            generationKey = keyspace.generationKeyFor(valueKey);
+            guardKey = legacyGuard.guardKeyFor(keyspace, key, keyText);
+            state = initialState();
+        }
+
+        private ReadState initialState() {
+            boolean canBeInvalidated =
+                    followedCache == null || !keyspace.keysInLog() || followedCache.canInvalidate(key, keyText.name());
+            GateState gateState = !canBeInvalidated || costMonitor.isBypassed(valueKey) ? null : gate.currentState();
+            if (gateState != null && keyText.isNormalized() && !gateState.allowsNormalizedKeys()) {
+                warnings.warnOnce(
+                        "Keys of the cache {} with sets, maps or decimals bypass it, since processes of"
+                                + " Lockstep's first release may use its tables, and know these keys by other"
+                                + " names. Once all of them are gone, drop the table lockstep_alive if the"
+                                + " database is MySQL or MariaDB, and run: update lockstep_gate set state = '',"
+                                + " version = version + 1",
+                        keyspace);
+                gateState = null;
+            }
+            // The initial gate state has all slots closed, so the read bypasses Redis.
+            ReadState initial = ReadState.start(
+                    gateState == null ? GateState.INITIAL : gateState,
+                    valueKey.slot(),
+                    generationKey.slot(),
+                    timeAndRandom.uniqueIds().get(),
+                    keyspace.generationPolicy());
+            return unresponsiveShards.shouldSkip(initial.keyEpoch(), initial.generationEpoch())
+                    ? initial.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE)
+                    : initial;
+        }
+
+        void send() {
+            sentAtNanos = timeAndRandom.nanoClock().getAsLong();
+            switch (state.nextStep()) {
+                case GET_OR_CLAIM -> {
+                    // The protocol allows either order, but the token must come from a primary. For never-older
+                    // caches, entries.get ensures that. Soon-equal ones use a plain GET, so it goes first: if the same
+                    // node then accepts the claim, it was still a primary.
+                    parentFingerprint = parentGenerations.fingerprintOf(keyspace);
+                    cachedGeneration = recentGenerations.get(generationKey.key());
+                    pendingGeneration = cachedGeneration == null ? entries.get(generationKey.key()) : null;
+                    pendingReply = guardKey == null
+                            ? getOrClaim()
+                            : legacyGuard.readGuarded(guardKey, valueKey, state, this::getOrClaim);
+                }
+                case CREATE_GENERATION ->
+                    pendingReply = entries.compareAndSet(
+                            generationKey.key(),
+                            state.expectedEntry(),
+                            state.newEntry(),
+                            keyspace.generationPolicy().ttlMillis());
+                case CLAIM_INVALID_ENTRY ->
+                    pendingReply = entries.compareAndSet(
+                            valueKey.key(), state.expectedEntry(), state.newEntry(), spec.claimTtlMillis());
+                default -> {}
+            }
+        }
+
+        private CompletionStage<EntryReply> getOrClaim() {
+            return entries.getOrClaim(valueKey.key(), state.newEntry(), spec.claimTtlMillis());
+        }
+
+        void receive() {
+            CompletionStage<EntryReply> pending = pendingReply;
+            pendingReply = null;
+            if (pending == null) {
+                return;
+            }
+            EntryReply reply = pending.toCompletableFuture().join();
+            unresponsiveShards.recordReply(state.keyEpoch(), reply, sentAtNanos);
+            state = state.nextStep() == ReadState.Step.GET_OR_CLAIM
+                    ? state.afterGetOrClaim(reply, awaitGeneration())
+                    : state.afterCompareAndSet(reply);
+            if (state.nextStep() == ReadState.Step.LOAD_UNCACHED) {
+                entries.compareAndDelete(valueKey.key(), state.claim());
+                // Redis replied, so the gate may not reflect a failover yet.
+                if (!reply.replicationId().isEmpty()) {
+                    gate.pollFaster();
+                }
+            }
+            if (state.nextStep() == ReadState.Step.CHECK_LOCKS) {
+                missed = true;
+                activeClaims.register(valueKey.key(), state.claim(), sentAtNanos);
+            }
+        }
+
+        /** A writer that holds one of these locks may be changing the value. */
+        IntStream lockIds() {
+            return IntStream.concat(
+                    IntStream.of(valueKey.lockId(), generationKey.lockId()),
+                    keyspace.parents().stream().mapToInt(Keyspace::lockId));
+        }
+
+        String fingerprint() {
+            return keyspace.parents().isEmpty()
+                    ? keyText.fingerprint()
+                    : keyText.fingerprint() + parentFingerprint.join();
+        }
+
+        private EntryReply awaitGeneration() {
+            if (parentFingerprint.join() == null) {
+                return EntryReply.UNAVAILABLE;
+            }
+            if (pendingGeneration == null) {
+                return cachedGeneration == null ? EntryReply.UNAVAILABLE : cachedGeneration;
+            }
+            EntryReply reply = pendingGeneration.toCompletableFuture().join();
+            recentGenerations.put(generationKey.key(), reply, sentAtNanos);
+            return reply;
+        }
+
+        @Override
+        public boolean isHeld() {
+            return state.nextStep() == ReadState.Step.LOAD;
+        }
+
+        /** The caller has loaded the value by itself. */
+        @Override
+        public void fill(String payload, long maxTtlMillis) {
+            boolean decodable = isHeld();
+            try {
+                value = decodable ? Payload.decode(payload, keyspace.codec(spec)) : null;
+            } catch (RuntimeException e) {
+                decodable = false;
+                warnings.warnOnce(
+                        "The cache {} does not keep a value that its codec writes and cannot read", keyspace, e);
+            }
+            // If the primary changed, a replica may have answered, and been promoted before the caller checked it.
+            fillOrRelease(
+                    payload,
+                    maxTtlMillis,
+                    decodable && primaryChangeCount == loads.connectionChecks.primaryChangeCount(),
+                    timeAndRandom.nanoClock().getAsLong() - loadStartNanos);
+        }
+
+        void onLoaded(String payload, LoadExecutor.LoadResult<?> load) {
+            value = Payload.decode(payload, keyspace.codec(spec));
+            fillOrRelease(payload, Long.MAX_VALUE, load.cacheable(), load.durationNanos());
+        }
+
+        private void fillOrRelease(String payload, long maxTtlMillis, boolean cacheable, long loadNanos) {
+            costMonitor.recordRead(valueKey, startNanos, missed, loadNanos);
+            if (waitTimedOut) {
+                costMonitor.onLoadAfterWaitTimeout(loadNanos);
+            }
+            if (isHeld() && cacheable && !costMonitor.bypassIfTooSlow(valueKey, loadNanos)) {
+                ExpiringPayload expiring = ExpiringPayload.of(
+                        Payload.withFingerprint(payload, fingerprint(), value), maxTtlMillis, spec, timeAndRandom);
+                state = state.afterLoad(expiring.payload());
+                if (expiring.ttlMillis() > 0) {
+                    legacyGuard.extendTtl(guardKey, expiring.ttlMillis());
+                    // Stores nothing if a writer has deleted the claim during the load.
+                    entries.compareAndSet(valueKey.key(), state.expectedEntry(), state.newEntry(), expiring.ttlMillis())
+                            .thenAccept(reply -> {
+                                if (reply.replicationId().isEmpty()) {
+                                    entries.compareAndDelete(valueKey.key(), state.claim());
+                                }
+                            });
+                } else {
+                    entries.compareAndDelete(valueKey.key(), state.claim());
+                }
+            } else {
+                unfilled.increment();
+                if (isHeld()) {
+                    entries.compareAndDelete(valueKey.key(), state.claim());
+                }
+            }
+            unregisterClaim();
+        }
+
+        @Override
+        public void close() {
+            if (isHeld()) {
+                releaseClaim();
+            } else if (waitTimedOut) {
+                costMonitor.onLoadAfterWaitTimeout(timeAndRandom.nanoClock().getAsLong() - loadStartNanos);
+            }
+        }
+
+        /** Others may fill the key, and need not wait for this one. */
+        void releaseClaim() {
+            entries.compareAndDelete(valueKey.key(), state.claim());
+            unregisterClaim();
+        }
+
+        private void unregisterClaim() {
+            activeClaims.end(valueKey.key(), state.claim());
+        }
+
+        /** Waits for the reader that loads the value, and starts again, unless that takes too long. */
+        void awaitOtherLoad(long backoffNanos, boolean usesLoader) {
+            long nowNanos = timeAndRandom.nanoClock().getAsLong();
+            if (waitDeadlineNanos == 0) {
+                waitDeadlineNanos =
+                        nowNanos + (waitsAdaptively ? costMonitor.adaptiveWaitNanos() : spec.maxWaitNanos());
+                missed = true;
+                waits.increment();
+            }
+            CompletableFuture<Void> localClaimEnded = activeClaims.completionOf(valueKey.key());
+            long remainingNanos = waitDeadlineNanos - nowNanos;
+            if (remainingNanos <= 0) {
+                // This read's load could only start after the running one. So wait for that, and read the key again.
+                boolean wasExtended = waitExtended;
+                waitExtended = usesLoader
+                        && (loads.hasOlderLoadInFlight(key, startNanos) || (wasExtended && localClaimEnded != null));
+                if (!(waitExtended || wasExtended) || Thread.currentThread().isInterrupted()) {
+                    costMonitor.onWaitTimeout();
+                    waitTimedOut = waitsAdaptively && !Thread.currentThread().isInterrupted();
+                    state = state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE);
+                    return;
+                }
+                remainingNanos = MAX_BACKOFF_NANOS;
+            }
+            try {
+                if (localClaimEnded == null) {
+                    TimeUnit.NANOSECONDS.sleep(Math.min(backoffNanos, remainingNanos));
+                } else {
+                    localClaimEnded.get(remainingNanos, TimeUnit.NANOSECONDS);
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                waitDeadlineNanos = nowNanos;
+            } catch (ExecutionException | TimeoutException e) {
+                // The read looks at the key again.
+            }
+            state = initialState();
+        }
+    }
+
+    /** @param followedCache null unless the cache follows the database's log */
+    public ReadExecutor(
+            Keyspace keyspace,
+            CacheConfig<V> spec,
+            @Nullable FollowedCache followedCache,
+            Gate gate,
+            RedisEntries entries,
+            LoadExecutor<K, V> loads,
+            TimeAndRandom timeAndRandom,
+            Warnings warnings,
+            HitListener<K> hitListener) {
+        this.spec = spec;
+        this.followedCache = followedCache;
+        this.gate = gate;
+        this.entries = entries;
+        this.loads = loads;
+        this.timeAndRandom = timeAndRandom;
+        this.warnings = warnings;
+        this.hitListener = hitListener;
+        activeClaims = new ActiveClaims(spec, entries, timeAndRandom.nanoClock());
+        legacyGuard = new LegacyKeyGuard(spec, entries);
+        costMonitor = new ReadCostMonitor(keyspace, spec, timeAndRandom.nanoClock(), warnings);
+        unresponsiveShards = new UnresponsiveShards(timeAndRandom.nanoClock());
+        recentGenerations = new RecentGenerations(timeAndRandom.nanoClock());
+        parentGenerations = new ParentGenerations(gate, entries, recentGenerations, unresponsiveShards, timeAndRandom);
+    }
+
+    public @Nullable FollowedCache followedCache() {
+        return followedCache;
+    }
+
+    public @Nullable V get(Keyspace keyspace, K key) {
+        Read read = new Read(keyspace, key);
+        if (costMonitor.isBypassed(read.valueKey)) {
+            unfilled.increment();
+            return Payload.decode(loads.loadDirectly(key).payload(), keyspace.codec(spec));
+        }
+        read.send();
+        read.receive();
+        if (!tryCompleteAsHit(read)) {
+            runToCompletion(List.of(read));
+        }
+        return read.value;
+    }
+
+    /** The values of the keys that have one, in the order of the keys. */
+    public Map<K, V> getAll(Keyspace keyspace, Collection<? extends K> keys) {
+        List<Read> reads = new ArrayList<>();
+        new LinkedHashSet<>(keys).forEach(key -> reads.add(new Read(keyspace, key)));
+        runToCompletion(reads);
+        Map<K, V> values = new LinkedHashMap<>();
+        for (Read read : reads) {
+            V value = read.value;
+            if (value != null) {
+                values.put(read.key, value);
+            }
+        }
+        return values;
+    }
+
+    /** For a caller that loads by itself: the value, or else the claim, unless another reader has that. */
+    public LookupResult<V> lookUp(Keyspace keyspace, K key, WaitMode waitMode) {
+        Read read = new Read(keyspace, key);
+        read.waitsAdaptively = waitMode == WaitMode.ADAPTIVE;
+        for (long backoffNanos = INITIAL_BACKOFF_NANOS;
+                ;
+                backoffNanos = Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS)) {
+            read.send();
+            read.receive();
+            if (tryCompleteAsHit(read)) {
+                return LookupResult.found(read.value);
+            }
+            checkLocks(List.of(read));
+            if (waitMode == WaitMode.NONE && read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
+                read.state = read.state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE);
+            }
+            if (read.isHeld() || read.state.nextStep() == ReadState.Step.LOAD_UNCACHED) {
+                loads.loadCount.increment();
+                read.loadStartNanos = timeAndRandom.nanoClock().getAsLong();
+                read.primaryChangeCount = loads.connectionChecks.primaryChangeCount();
+                return LookupResult.missing(read, keyspace.codec(spec));
+            }
+            if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
+                read.awaitOtherLoad(backoffNanos, false);
+            }
+        }
+    }
+
+    /** The value if it is there. Sets no claim, and waits for no load. */
+    public LookupResult<V> peek(Keyspace keyspace, K key) {
+        Read read = new Read(keyspace, key);
+        boolean guardMissing = read.guardKey != null
+                && read.state.nextStep() == ReadState.Step.GET_OR_CLAIM
+                && !legacyGuard.isSet(read.guardKey);
+        read.parentFingerprint = parentGenerations.fingerprintOf(keyspace);
+        ReadState peeked = guardMissing ? null : entries.peek(read.state, read.valueKey, read.generationKey);
+        if (peeked != null && read.parentFingerprint.join() != null) {
+            read.state = peeked;
+            if (tryCompleteAsHit(read)) {
+                return LookupResult.found(read.value);
+            }
+        }
+        return LookupResult.missing(null, keyspace.codec(spec));
+    }
+
+    private void runToCompletion(List<Read> reads) {
+        List<Read> pending = new ArrayList<>(reads);
+        long backoffNanos = INITIAL_BACKOFF_NANOS;
+        while (!pending.isEmpty()) {
+            pending.forEach(Read::send);
+            pending.forEach(Read::receive);
+            pending.removeIf(this::tryCompleteAsHit);
+            checkLocks(pending);
+            loadMissing(pending);
+            for (Read read : pending) {
+                if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD) {
+                    read.awaitOtherLoad(backoffNanos, true);
+                }
+            }
+            backoffNanos = Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS);
+        }
+    }
+
+    private boolean tryCompleteAsHit(Read read) {
+        if (read.state.nextStep() != ReadState.Step.HIT) {
+            return false;
+        }
+        String payload = String.valueOf(read.state.payload());
+        try {
+            read.value = Payload.decodeVerified(payload, read.fingerprint(), read.keyspace.codec(spec));
+        } catch (RuntimeException e) {
+            read.state = read.state.rejectHit(); // of another key, or of another release of the application
+            return false;
+        }
+        costMonitor.recordRead(read.valueKey, read.startNanos, read.missed, Long.MAX_VALUE);
+        hits.increment();
+        hitListener.onHit(read.keyspace, read.key, payload);
+        return true;
+    }
+
+    private void checkLocks(List<Read> pending) {
+        BitSet lockIds = new BitSet(WriterLocks.COUNT);
+        for (Read read : pending) {
+            if (read.state.nextStep() == ReadState.Step.CHECK_LOCKS) {
+                read.lockIds().forEach(lockIds::set);
+            }
+        }
+        if (lockIds.isEmpty()) {
+            return;
+        }
+        BitSet free = gate.freeLocks(lockIds);
+        for (Read read : pending) {
+            if (read.state.nextStep() == ReadState.Step.CHECK_LOCKS) {
+                read.state = read.state.afterLockCheck(read.lockIds().allMatch(free::get));
+                if (read.state.nextStep() == ReadState.Step.LOAD_UNCACHED) {
+                    read.releaseClaim();
+                }
+            }
+        }
+    }
+
+    private void loadMissing(List<Read> pending) {
+        List<Read> missing = pending.stream()
+                .filter(read -> read.state.nextStep() == ReadState.Step.LOAD
+                        || read.state.nextStep() == ReadState.Step.LOAD_UNCACHED)
+                .toList();
+        if (missing.isEmpty()) {
+            return;
+        }
+        boolean done = false;
+        try {
+            if (missing.size() == 1) {
+                Read read = missing.get(0);
+                // A cached value must come from a load that began after the lock check.
+                LoadExecutor.LoadResult<String> load = loads.load(
+                        read.key, read.isHeld() ? timeAndRandom.nanoClock().getAsLong() : read.startNanos);
+                read.onLoaded(load.payload(), load);
+            } else {
+                Set<K> keys = new LinkedHashSet<>();
+                missing.forEach(read -> keys.add(read.key));
+                LoadExecutor.LoadResult<Map<K, String>> load = loads.loadAll(keys);
+                missing.forEach(
+                        read -> read.onLoaded(String.valueOf(load.payload().get(read.key)), load));
+            }
+            done = true;
+        } finally {
+            if (!done) {
+                missing.forEach(Read::releaseClaim);
+            }
+        }
+        pending.removeAll(Set.copyOf(missing));
+    }
+}

@@ -1,0 +1,137 @@
+package dev.lockstep.readthrough.internal.read;
+
+import dev.lockstep.readthrough.Agreement;
+import dev.lockstep.readthrough.CacheSpec;
+import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.internal.primary.PrimarySearch;
+import dev.lockstep.readthrough.internal.primary.ReadOrigin;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import dev.lockstep.readthrough.internal.support.Warnings;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether a cache load that reaches a database replica fails, is returned uncached, or is cached; see {@link CacheSpec#replicas}.
+ *
+ * <p>A soon-equal cache whose DataSource has never led to a primary enters <em>replica mode</em>: it assumes that replicas are intended,
+ * and caches their values. But the process may have started during a switchover. So it searches again a few times, and clears the cache if
+ * it finds a primary.
+ */
+public final class ReplicaLoadHandler {
+
+    private static final long INITIAL_SEARCH_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long MAX_SEARCH_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(3);
+
+    private final String cacheName;
+    private final boolean neverOlder;
+    private final @Nullable Boolean replicasAllowed;
+    private final Runnable clearCache;
+    private final LongSupplier nanoClock;
+    private final Warnings warnings = new Warnings();
+    public final LongAdder replicaLoadCount = new LongAdder();
+
+    private volatile boolean sawPrimary;
+
+    /** 0 unless in replica mode. */
+    private volatile long searchIntervalNanos;
+
+    private long lastSearchNanos;
+
+    /** @param clearCache deletes all values of the cache, and does not wait */
+    public ReplicaLoadHandler(String cacheName, CacheConfig<?> spec, Runnable clearCache, LongSupplier nanoClock) {
+        this.cacheName = cacheName;
+        neverOlder = spec.agreement() == Agreement.NEVER_OLDER;
+        replicasAllowed = spec.replicas();
+        this.clearCache = clearCache;
+        this.nanoClock = nanoClock;
+    }
+
+    /** Whether the DataSource's first connections decide on replica mode, because the user has not chosen. */
+    public boolean autoDetectsReplicas() {
+        return !neverOlder && replicasAllowed == null;
+    }
+
+    /** What the next load has to search for. */
+    PrimarySearch.Goal searchGoal() {
+        return Boolean.TRUE.equals(replicasAllowed) || (searchIntervalNanos > 0 && !tryStartSearch())
+                ? PrimarySearch.Goal.NO_FORMER_PRIMARY
+                : PrimarySearch.Goal.NO_REPLICA;
+    }
+
+    private synchronized boolean tryStartSearch() {
+        long nowNanos = nanoClock.getAsLong();
+        if (searchIntervalNanos > MAX_SEARCH_INTERVAL_NANOS || nowNanos - lastSearchNanos < searchIntervalNanos) {
+            return false;
+        }
+        lastSearchNanos = nowNanos;
+        searchIntervalNanos *= 2;
+        return true;
+    }
+
+    /** Records a connection to the primary. */
+    void onPrimaryFound() {
+        if (!sawPrimary && leaveReplicaMode()) {
+            clearCache.run();
+        }
+    }
+
+    private synchronized boolean leaveReplicaMode() {
+        boolean wasReplicaMode = searchIntervalNanos > 0;
+        sawPrimary = true;
+        searchIntervalNanos = 0;
+        return wasReplicaMode;
+    }
+
+    /**
+     * Records a load for which no primary was found, and returns whether its result may be cached.
+     *
+     * @param everHadPrimary whether another cache of this database has seen one
+     * @throws DatabaseException if the result must not even be returned
+     */
+    boolean checkCacheable(ReadOrigin origin, boolean everHadPrimary) throws DatabaseException {
+        boolean isAllowed = Boolean.TRUE.equals(replicasAllowed);
+        if (neverOlder && !isAllowed) {
+            throw new DatabaseException(
+                    DatabaseException.Reason.REPLICA,
+                    "The connections of the cache " + cacheName + " lead to a replica or a former primary ("
+                            + origin.server()
+                            + "), which may have old values. Expected the primary. During a switchover, try again. Otherwise let"
+                            + " the DataSource lead to a server that takes writes, or accept old values by CacheSpec.replicas(true).");
+        }
+        if (isAllowed) {
+            replicaLoadCount.increment();
+            return !neverOlder;
+        }
+        if (autoDetectsReplicas() && !everHadPrimary && tryEnterReplicaMode()) {
+            replicaLoadCount.increment();
+            warnings.warnOnce(
+                    "The cache {} keeps what a replica ({}) answers, since its DataSource has never led to a primary. If the replica"
+                            + " lags, an old value stays until it expires. Say whether you want this by CacheSpec.replicas",
+                    cacheName,
+                    origin.server());
+            return true;
+        }
+        onUncachedReplicaLoad();
+        return false;
+    }
+
+    private synchronized boolean tryEnterReplicaMode() {
+        if (!sawPrimary && searchIntervalNanos == 0) {
+            searchIntervalNanos = INITIAL_SEARCH_INTERVAL_NANOS;
+            lastSearchNanos = nanoClock.getAsLong();
+        }
+        return !sawPrimary;
+    }
+
+    /** Records that a caller gets an answer that is not the primary's, and is not cached. */
+    public void onUncachedReplicaLoad() {
+        replicaLoadCount.increment();
+        warnings.warnOnce(
+                "A replica or a former primary has answered a load of the cache {}. Its caller got a value that may be old, and the"
+                        + " cache did not keep it. To avoid this, let the method, its caller's transaction and any proxy use the"
+                        + " primary. The meter lockstep.readthrough.replica.answers counts such loads",
+                cacheName);
+    }
+}

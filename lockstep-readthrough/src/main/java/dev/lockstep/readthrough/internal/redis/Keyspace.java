@@ -1,0 +1,197 @@
+package dev.lockstep.readthrough.internal.redis;
+
+import dev.lockstep.readthrough.Namespace;
+import dev.lockstep.readthrough.ValueCodec;
+import dev.lockstep.readthrough.internal.format.Digest;
+import dev.lockstep.readthrough.internal.format.KeyText;
+import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
+import dev.lockstep.readthrough.internal.support.CacheConfig;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Builds the Redis keys of one {@link Namespace} of a cache. Values are at {@code NAMESPACE:KEY}. Cheap to create, so no process keeps
+ * state per namespace.
+ *
+ * <p>A value is valid only while it carries the namespace's current <em>generation token</em>, a random ID stored at a generation key. So a
+ * writer clears the namespace by deleting its generation keys. There are several, to spread reads over the shards of a cluster; they share
+ * one database lock.
+ */
+public final class Keyspace {
+
+    private static final int GENERATION_KEY_COUNT = 16;
+    private static final String STATE_PREFIX = "lockstep:cache:";
+
+    private final String cacheName;
+    private final String namespace;
+    private final GenerationPolicy generationPolicy;
+    private final String variantFingerprint;
+    /** Clearing one of these namespaces clears this one too. */
+    private final List<Keyspace> parents;
+    /** Whether keys equal the column values in the database's change log, so that a log follower can delete them. */
+    private final boolean keysInLog;
+
+    private final @Nullable ValueCodec<?> codec;
+
+    /** Filled lazily. A race is harmless, since the elements are immutable. */
+    private final @Nullable RedisKey[] generationKeys = new RedisKey[GENERATION_KEY_COUNT];
+
+    public Keyspace(String cacheName) {
+        this(cacheName, cacheName, GenerationPolicy.LONG_LIVED);
+    }
+
+    public Keyspace(String cacheName, String namespace, GenerationPolicy generationPolicy) {
+        this(cacheName, namespace, generationPolicy, "", List.of(), true, null);
+    }
+
+    private Keyspace(
+            String cacheName,
+            String namespace,
+            GenerationPolicy generationPolicy,
+            String variantFingerprint,
+            List<Keyspace> parents,
+            boolean keysInLog,
+            @Nullable ValueCodec<?> codec) {
+        this.codec = codec;
+        this.cacheName = cacheName;
+        this.namespace = namespace;
+        this.generationPolicy = generationPolicy;
+        this.variantFingerprint = variantFingerprint;
+        this.parents = parents;
+        this.keysInLog = keysInLog;
+    }
+
+    /** The keyspace of another namespace of this cache. It uses {@code otherPolicy} unless the namespaces have the same name. */
+    public Keyspace forNamespace(Namespace other, GenerationPolicy otherPolicy) {
+        boolean sameName = other.name().equals(namespace);
+        if (sameName && other.variant().isEmpty() && other.parents().isEmpty() && other.keysInLog()) {
+            return this;
+        }
+        List<Keyspace> otherParents = new ArrayList<>();
+        other.parents().forEach(parent -> otherParents.add(forNamespace(Namespace.of(parent), otherPolicy)));
+        if (!other.keysInLog()) { // no follower extends this parent's token, so values expire
+            otherParents.add(forNamespace(Namespace.of(other.name() + ":~unlogged"), otherPolicy));
+        }
+        return new Keyspace(
+                cacheName,
+                other.name(),
+                sameName ? generationPolicy : otherPolicy,
+                other.variant().isEmpty() ? "" : Digest.of(other.variant()),
+                otherParents,
+                other.keysInLog(),
+                codec);
+    }
+
+    public Keyspace withCodec(ValueCodec<?> other) {
+        return new Keyspace(cacheName, namespace, generationPolicy, variantFingerprint, parents, keysInLog, other);
+    }
+
+    /** The format of the values under these keys. */
+    @SuppressWarnings("unchecked")
+    public <V> ValueCodec<V> codec(CacheConfig<V> spec) {
+        return codec == null ? spec.codec() : (ValueCodec<V>) codec;
+    }
+
+    /** A key's text, with the fingerprint that its value must carry in this namespace. */
+    public KeyText textOf(Object key) {
+        KeyText text = KeyText.of(key);
+        return variantFingerprint.isEmpty()
+                ? text
+                : new KeyText(text.name(), text.fingerprint() + variantFingerprint, text.isNormalized());
+    }
+
+    /**
+     * The Redis key of an application's key.
+     *
+     * @throws IllegalArgumentException if the key has no text that is the same in all processes
+     */
+    public RedisKey valueKeyOf(Object key) {
+        return valueKey(KeyText.of(key));
+    }
+
+    public RedisKey valueKey(KeyText key) {
+        return RedisKey.of(namespace + ":" + key.name());
+    }
+
+    /** The Redis key from the plain {@code toString()}, as Lockstep's first release builds it. */
+    public RedisKey legacyKey(Object key) {
+        return RedisKey.of(namespace + ":" + key);
+    }
+
+    /** The Redis keys that a writer deletes, including legacy keys where they differ. */
+    public List<RedisKey> keysToDelete(Collection<?> keys) {
+        List<RedisKey> redisKeys = new ArrayList<>(keys.size());
+        for (Object key : keys) {
+            KeyText text = KeyText.of(key);
+            redisKeys.add(valueKey(text));
+            if (!key.toString().equals(text.name())) {
+                redisKeys.add(legacyKey(key));
+            }
+        }
+        return redisKeys;
+    }
+
+    /** The key of the generation token that this value must carry. */
+    public RedisKey generationKeyFor(RedisKey valueKey) {
+        return generationKey(valueKey.slot() % GENERATION_KEY_COUNT);
+    }
+
+    /** The key of the generation token that values of child namespaces must carry. */
+    public RedisKey generationKeyForChildren() {
+        return generationKey(0);
+    }
+
+    private RedisKey generationKey(int index) {
+        RedisKey generationKey = generationKeys[index];
+        if (generationKey == null) {
+            RedisKey redisKey = RedisKey.of(STATE_PREFIX + namespace + ":" + index);
+            generationKey = new RedisKey(
+                    redisKey.key(),
+                    redisKey.slot(),
+                    redisKey.key().substring(0, redisKey.key().lastIndexOf(':')));
+            generationKeys[index] = generationKey;
+        }
+        return generationKey;
+    }
+
+    public String namespace() {
+        return namespace;
+    }
+
+    public boolean keysInLog() {
+        return keysInLog;
+    }
+
+    public List<Keyspace> parents() {
+        return parents;
+    }
+
+    public GenerationPolicy generationPolicy() {
+        return generationPolicy;
+    }
+
+    public List<RedisKey> generationKeys() {
+        return IntStream.range(0, GENERATION_KEY_COUNT)
+                .mapToObj(this::generationKey)
+                .toList();
+    }
+
+    /** The database lock that covers the whole namespace. */
+    public int lockId() {
+        return generationKey(0).lockId();
+    }
+
+    /** Identifies the cache's near-cache lease (how long writers wait for near caches). All its namespaces share it. */
+    public int leaseId() {
+        return RedisKey.of(STATE_PREFIX + cacheName).lockId();
+    }
+
+    /** The name that the application gave the cache. */
+    @Override
+    public String toString() {
+        return cacheName;
+    }
+}

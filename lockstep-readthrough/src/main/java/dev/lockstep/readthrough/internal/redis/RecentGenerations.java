@@ -1,0 +1,54 @@
+package dev.lockstep.readthrough.internal.redis;
+
+import dev.lockstep.readthrough.internal.protocol.EntryReply;
+import java.util.Collection;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A short-lived in-process cache of generation tokens, the random IDs in Redis that a namespace's values must carry to be valid. It saves
+ * most reads from fetching the token, which may be on another shard than the value.
+ *
+ * <p>A writer that clears a namespace waits for {@link #TTL_NANOS} between deleting its tokens and committing. So once the commit is
+ * visible, no process still uses an old token.
+ */
+public final class RecentGenerations {
+
+    /** A reader counts it from before its query, and a writer from after the deletion. */
+    static final long TTL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** Each namespace has its own tokens. Evicting one costs only a read. */
+    static final int MAX_SIZE = 4096;
+
+    private record CachedReply(EntryReply reply, long sentAtNanos) {}
+
+    private final LongSupplier nanoClock;
+    private final Map<String, CachedReply> repliesByKey = new ConcurrentHashMap<>();
+
+    public RecentGenerations(LongSupplier nanoClock) {
+        this.nanoClock = nanoClock;
+    }
+
+    /** How long other processes may still use the deleted keys; 0 if none of them holds a generation token. */
+    public static long writerWaitNanos(Collection<RedisKey> deleted) {
+        return deleted.stream().anyMatch(RedisKey::isGenerationKey) ? TTL_NANOS : 0;
+    }
+
+    /** The recent reply for a generation key; null if it must be fetched. */
+    public @Nullable EntryReply get(String key) {
+        CachedReply cached = repliesByKey.get(key);
+        return cached != null && nanoClock.getAsLong() - cached.sentAtNanos < TTL_NANOS ? cached.reply : null;
+    }
+
+    public void put(String key, EntryReply reply, long sentAtNanos) {
+        if (reply.text() != null) {
+            if (repliesByKey.size() >= MAX_SIZE) {
+                repliesByKey.clear();
+            }
+            repliesByKey.put(key, new CachedReply(reply, sentAtNanos));
+        }
+    }
+}

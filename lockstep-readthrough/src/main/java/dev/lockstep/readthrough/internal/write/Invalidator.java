@@ -1,0 +1,217 @@
+package dev.lockstep.readthrough.internal.write;
+
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.mapping;
+import static java.util.stream.Collectors.toList;
+
+import dev.lockstep.readthrough.internal.gate.DatabaseGate;
+import dev.lockstep.readthrough.internal.protocol.Gate;
+import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
+import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.protocol.InvalidationState;
+import dev.lockstep.readthrough.internal.redis.Keyspace;
+import dev.lockstep.readthrough.internal.redis.RecentGenerations;
+import dev.lockstep.readthrough.internal.redis.RedisEntries;
+import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.support.Warnings;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Invalidates cache keys before a transaction commits, by running the steps of {@link InvalidationState}:
+ *
+ * <ol>
+ *   <li>Take the keys' database locks, which stop readers from caching them until the transaction ends.
+ *   <li>Delete the keys in Redis. This also removes the placeholders of loads in progress, so that these store nothing. A deletion counts
+ *       only if the server's replication ID matches the <em>gate</em>, the database row that tells readers which Redis primaries to trust.
+ *       Otherwise it is retried.
+ *   <li>After the timeout, close the slots in the gate instead, so that readers bypass Redis.
+ *   <li>Wait until what other processes hold in memory has expired: older snapshots of the gate, the generation tokens of a cleared
+ *       namespace, and near-cache entries, which may outlive a deletion by their <em>lease</em>.
+ * </ol>
+ */
+public final class Invalidator {
+
+    private static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+    private final WriterTransactions transactions;
+    private final DatabaseGate gate;
+    private final Keyspace keyspace;
+    /** The gate as this cache's readers use it. On MySQL it also tracks which schemas have lock tables. */
+    private final Gate cacheGate;
+
+    private final Warnings warnings;
+    private final RedisEntries entries;
+    private final LongSupplier nanoClock;
+    private final long redisTimeoutNanos;
+
+    /** @param redisTimeoutNanos how long Redis may be unreachable before the writer continues without it */
+    public Invalidator(
+            WriterTransactions transactions,
+            Keyspace keyspace,
+            Gate cacheGate,
+            RedisEntries entries,
+            LongSupplier nanoClock,
+            Warnings warnings,
+            long redisTimeoutNanos) {
+        this.transactions = transactions;
+        this.keyspace = keyspace;
+        this.cacheGate = cacheGate;
+        this.entries = entries;
+        this.nanoClock = nanoClock;
+        this.warnings = warnings;
+        this.redisTimeoutNanos = redisTimeoutNanos;
+        gate = transactions.gate();
+        transactions.lockBudget().reserve(keyspace.lockId());
+    }
+
+    /** Returns when all readers of this cache know where its writers take their locks. */
+    public void publishLockLocation() throws InterruptedException {
+        TimeUnit.NANOSECONDS.sleep(cacheGate.publishLockLocation());
+    }
+
+    /**
+     * Returns when no reader can get the old values any more, so that the transaction may commit.
+     *
+     * @param transaction null if the change is already committed. Any later load then sees it, so no lock is needed
+     * @param keysByNamespaceLock the keys to delete, by the lock ID of their namespace
+     * @param leaseIds identify the near caches that may hold these keys
+     * @param deferLeaseWait whether the caller waits for the near caches itself
+     * @return the longest near-cache lease, in nanoseconds
+     */
+    public long invalidate(
+            @Nullable Connection transaction,
+            Map<Integer, List<RedisKey>> keysByNamespaceLock,
+            Set<Integer> leaseIds,
+            boolean deferLeaseWait)
+            throws SQLException, InterruptedException {
+        List<RedisKey> redisKeys =
+                keysByNamespaceLock.values().stream().flatMap(List::stream).toList();
+        Map<Integer, List<String>> keysBySlot =
+                redisKeys.stream().collect(groupingBy(RedisKey::slot, mapping(RedisKey::key, toList())));
+        long deadlineNanos = nanoClock.getAsLong() + redisTimeoutNanos;
+        long generationWaitNanos = RecentGenerations.writerWaitNanos(redisKeys);
+        long leaseNanos = 0;
+        InvalidationState state = InvalidationState.start(keysBySlot.keySet());
+        while (state.nextStep() != InvalidationState.Step.COMMIT) {
+            switch (state.nextStep()) {
+                case LOCK -> {
+                    if (transaction != null) {
+                        transactions.acquireLocks(transaction, keysByNamespaceLock, this::warnOfNoWrite);
+                    }
+                    state = state.advance();
+                }
+                case DELETE -> {
+                    Map<Integer, CompletionStage<String>> pendingDeletes =
+                            sendDeletes(state, keysBySlot, gate, entries);
+                    GateSnapshot snapshot = transaction == null ? gate.readFresh() : transactions.readGate(transaction);
+                    leaseNanos = Math.max(leaseNanos, maxLeaseNanos(snapshot, leaseIds));
+                    state = state.afterDelete(
+                            awaitDeletes(pendingDeletes, deadlineNanos),
+                            snapshot,
+                            nanoClock.getAsLong() - deadlineNanos < 0);
+                    if (state.nextStep() == InvalidationState.Step.DELETE) {
+                        gate.pollFaster();
+                        TimeUnit.NANOSECONDS.sleep(RETRY_DELAY_NANOS);
+                    }
+                }
+                case CLOSE_SLOTS -> {
+                    state = state.afterCloseSlots(gate.closeSlots(state.pendingSlots()));
+                    gate.pollFaster();
+                }
+                case WAIT -> {
+                    Long epochsKnownSinceNanos = state.epochsKnownSinceNanos();
+                    for (int leaseId : leaseIds) {
+                        // Read again, since a process may have added a near cache meanwhile.
+                        leaseNanos = Math.max(leaseNanos, gate.nearWaitNanos(leaseId));
+                    }
+                    long snapshotWaitNanos = epochsKnownSinceNanos == null
+                            ? 0
+                            : epochsKnownSinceNanos + GateSnapshot.VALIDITY_NANOS - nanoClock.getAsLong();
+                    TimeUnit.NANOSECONDS.sleep(Math.max(
+                            Math.max(snapshotWaitNanos, generationWaitNanos), deferLeaseWait ? 0 : leaseNanos));
+                    state = state.advance();
+                }
+                case COMMIT -> {}
+            }
+        }
+        return leaseNanos;
+    }
+
+    /** A near cache may still trust a state that the writer relies on, even after a later state has dropped its lease. */
+    private long maxLeaseNanos(GateSnapshot snapshot, Set<Integer> leaseIds) {
+        long maxNanos = 0;
+        for (int leaseId : leaseIds) {
+            maxNanos = Math.max(maxNanos, snapshot.nearWaitNanos(leaseId, nanoClock.getAsLong()));
+        }
+        return maxNanos;
+    }
+
+    private void warnOfNoWrite() {
+        warnings.warnOnce(
+                "changing() of the cache {} was called in a transaction that has written nothing so far. If the rows"
+                        + " were committed before, readers may have got old values. Call it after the changes and before their commit,"
+                        + " on the same connection",
+                keyspace);
+    }
+
+    /** The longest lease of this cache's near caches, as last read from the gate. */
+    public long leaseNanos() {
+        return gate.nearWaitNanos(keyspace.leaseId());
+    }
+
+    public boolean hasSameDatabase(Invalidator other) {
+        return gate == other.gate;
+    }
+
+    /** Sends one DEL per open slot, each yielding its server's replication ID. Does not wait, so that the gate can be read meanwhile. */
+    public static Map<Integer, CompletionStage<String>> sendDeletes(
+            InvalidationState state, Map<Integer, List<String>> keysBySlot, DatabaseGate gate, RedisEntries entries) {
+        Map<Integer, CompletionStage<String>> pendingDeletes = new HashMap<>();
+        GateState gateState = gate.lastKnownState();
+        for (int slot : state.pendingSlots()) {
+            List<String> keys = keysBySlot.get(slot);
+            if (keys != null && !gateState.epochAt(slot).isClosed()) {
+                pendingDeletes.put(slot, entries.delete(keys));
+            }
+        }
+        return pendingDeletes;
+    }
+
+    private Map<Integer, String> awaitDeletes(Map<Integer, CompletionStage<String>> pendingDeletes, long deadlineNanos)
+            throws InterruptedException {
+        Map<Integer, String> replicationIdBySlot = new HashMap<>();
+        for (Map.Entry<Integer, CompletionStage<String>> entry : pendingDeletes.entrySet()) {
+            replicationIdBySlot.put(entry.getKey(), awaitDelete(entry.getValue(), entry.getKey(), deadlineNanos));
+        }
+        return replicationIdBySlot;
+    }
+
+    /** Returns the replication ID under which a deletion ran; empty on failure, at the deadline, or if another writer closes the slot. */
+    private String awaitDelete(CompletionStage<String> pendingDelete, int slot, long deadlineNanos)
+            throws InterruptedException {
+        while (true) {
+            try {
+                return pendingDelete.toCompletableFuture().get(RETRY_DELAY_NANOS, TimeUnit.NANOSECONDS);
+            } catch (TimeoutException e) {
+                gate.pollFaster();
+                if (nanoClock.getAsLong() - deadlineNanos >= 0
+                        || gate.lastKnownState().epochAt(slot).isClosed()) {
+                    return "";
+                }
+            } catch (ExecutionException e) {
+                return "";
+            }
+        }
+    }
+}

@@ -1,0 +1,92 @@
+package dev.lockstep.readthrough.internal.gate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
+import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.protocol.NearLease;
+import dev.lockstep.topology.SlotRange;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+class NearLeaseRequestsTest {
+
+    private static final GateState GATE = GateState.parse("0:n1:aa");
+    private static final long LEASE = Duration.ofMillis(30).toNanos();
+    private static final long LONGEST = NearLease.MAX_DURATION.toNanos();
+
+    private final AtomicInteger numbers = new AtomicInteger();
+    private final NearLeaseRequests one = new NearLeaseRequests(() -> "one" + numbers.incrementAndGet());
+    private final NearLeaseRequests other = new NearLeaseRequests(() -> "other" + numbers.incrementAndGet());
+
+    private static long at(long millis) {
+        return TimeUnit.MILLISECONDS.toNanos(millis);
+    }
+
+    @Test
+    void theLongestCounts() {
+        GateState gate = one.request(GATE, 17, 30);
+        assertThat(gate.serialize()).isEqualTo("0:n1:aa near17:one1:30");
+        assertThat(GateState.parse(gate.serialize())).isEqualTo(gate);
+        assertThat(other.request(gate, 17, 30)).isSameAs(gate);
+        assertThat(other.restore(gate)).isSameAs(gate);
+
+        GateState without = other.request(other.request(gate, 3, 20), 4, 0);
+        assertThat(without.serialize()).isEqualTo("0:n1:aa near3:other2:20 near17:one1:30");
+        assertThat(without.withReplicationId(new SlotRange(0, 5), "", "n2").leases())
+                .isEqualTo(without.leases());
+    }
+
+    @Test
+    void whoNeedsItPutsItBack() {
+        GateState gate = one.request(GATE, 17, 30);
+        NearLeaseRequests none = new NearLeaseRequests(() -> "none" + numbers.incrementAndGet());
+        GateState taken = none.request(gate, 17, 0);
+        assertThat(taken.serialize()).isEqualTo("0:n1:aa near17:none2:0");
+        assertThat(none.restore(taken)).isSameAs(taken);
+        GateState back = one.restore(taken);
+        assertThat(back.serialize()).as("under a new number").isEqualTo("0:n1:aa near17:one3:30");
+        assertThat(none.restore(back)).isSameAs(back);
+        assertThat(one.restore(back.withNewEpoch("n2")).serialize()).isEqualTo("0:n2:aa near17:one4:30");
+    }
+
+    @Test
+    void whoHasPutItTakesItAway() {
+        GateState gate = one.request(GATE, 17, 30);
+        assertThat(other.request(gate, 17, 30)).isSameAs(gate);
+        assertThat(other.releaseAll(gate)).isSameAs(gate);
+        GateState ended = one.releaseAll(gate);
+        assertThat(ended.leaseMillis(17)).isZero();
+        assertThat(one.restore(ended)).isSameAs(ended);
+    }
+
+    @Test
+    void aNearCacheBeginsWhenEveryWriterKnows() {
+        GateState gate = one.request(GATE, 17, 30);
+        GateSnapshot belief = GateSnapshot.first(GATE, 1, at(0), at(10)).updatedWith(gate, 2, at(100), at(110));
+        assertThat(belief.allowsNearHits(17, LEASE, at(1139))).isFalse();
+        assertThat(belief.allowsNearHits(17, LEASE, at(1140))).isTrue();
+        assertThat(belief.allowsNearHits(17, LEASE + 1, at(9999))).isFalse();
+        assertThat(belief.allowsNearHits(18, LEASE, at(9999))).isFalse();
+
+        GateSnapshot anew = belief.updatedWith(one.restore(one.request(gate, 17, 31)), 3, at(2000), at(2010));
+        assertThat(anew.allowsNearHits(17, LEASE, at(2011))).isFalse();
+        assertThat(GateSnapshot.first(gate, 1, at(0), at(10)).allowsNearHits(17, LEASE, at(1040)))
+                .isTrue();
+    }
+
+    @Test
+    void aWriterWaitsForTheLongestWhileSomebodyMayKnowAnother() {
+        GateState gate = one.request(GATE, 17, 30);
+        GateSnapshot belief = GateSnapshot.first(gate, 1, at(0), at(10));
+        assertThat(belief.nearWaitNanos(18, at(9999))).isZero();
+        assertThat(belief.nearWaitNanos(17, at(1009))).isEqualTo(LONGEST);
+        assertThat(belief.nearWaitNanos(17, at(1010))).isEqualTo(LEASE);
+
+        GateSnapshot taken = belief.updatedWith(one.releaseAll(gate), 3, at(2000), at(2010));
+        assertThat(taken.nearWaitNanos(17, at(3009))).isEqualTo(LONGEST);
+        assertThat(taken.nearWaitNanos(17, at(3010))).isZero();
+    }
+}

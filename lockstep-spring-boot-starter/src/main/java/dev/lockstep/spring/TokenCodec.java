@@ -1,0 +1,140 @@
+package dev.lockstep.spring;
+
+import dev.lockstep.client.SessionToken;
+import dev.lockstep.topology.Position;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Encodes a read-your-writes token with one part (a set of replication positions) per Redis deployment. The format is backward compatible:
+ * {@link SessionToken#parse} finds exactly the positions of the main deployment, that of the primary connection factory.
+ */
+final class TokenCodec {
+    /* Earlier releases parse 1~label~replicationId~offset~..., where the last entry of a shard label wins. On a cluster they report an
+     * unknown label as a rollback. So all additional entries come first, under a label of the main part, whose own entry then shadows them.
+     *
+     * A header entry describes the positions after it. Its replication ID is HEADER_PREFIX, 16 digits of deployment ID, and 16 for the
+     * slots of a cluster shard, in place of its real label. Its offset is the index of the part.
+     *
+     * Without a main part nothing can be shadowed. The text then begins with 2, and earlier releases ignore it. */
+
+    /** Browsers keep cookies of up to 4 KB, name and attributes included. */
+    static final int MAX_LENGTH = 3800;
+
+    private static final String HEADER_PREFIX = "0".repeat(8);
+    private static final String NO_SLOTS = "0".repeat(16);
+    private static final Pattern CLUSTER_LABEL = Pattern.compile(TokenPart.CLUSTER_LABEL_PREFIX + "[0-9a-f]{16}");
+
+    private TokenCodec() {}
+
+    /** @throws IllegalArgumentException if the text is not a token */
+    static List<TokenPart> decode(String text) {
+        SessionToken.parse(text.startsWith("2~") ? "1" + text.substring(1) : text); // checks each entry
+        String[] fields = text.strip().split("~", -1);
+        Map<Long, TokenPart> parts = new LinkedHashMap<>();
+        long partIndex = -1;
+        String slots = NO_SLOTS;
+        for (int i = 1; i < fields.length; i += 3) {
+            String replicationId = fields[i + 1];
+            long offset = Long.parseLong(fields[i + 2]);
+            if (replicationId.startsWith(HEADER_PREFIX)) {
+                partIndex = offset;
+                slots = replicationId.substring(24);
+                parts.putIfAbsent(
+                        partIndex,
+                        new TokenPart(replicationId.substring(HEADER_PREFIX.length(), 24), new LinkedHashMap<>()));
+            } else {
+                String label = slots.equals(NO_SLOTS)
+                        ? URLDecoder.decode(fields[i], StandardCharsets.UTF_8)
+                        : TokenPart.CLUSTER_LABEL_PREFIX + slots;
+                parts.computeIfAbsent(
+                                partIndex, any -> new TokenPart(TokenPart.NO_DEPLOYMENT_ID, new LinkedHashMap<>()))
+                        .positions()
+                        .put(label, new Position(replicationId, offset));
+            }
+        }
+        return List.copyOf(parts.values());
+    }
+
+    static Map<String, Position> positions(SessionToken token) {
+        List<TokenPart> parts = decode(token.toString());
+        return parts.isEmpty() ? Map.of() : parts.get(0).positions();
+    }
+
+    static SessionToken toSessionToken(Map<String, Position> positions) {
+        StringBuilder text = new StringBuilder("1");
+        positions.forEach((label, position) -> append(text, label, position));
+        return SessionToken.parse(text.toString());
+    }
+
+    /**
+     * Encodes to at most {@link #MAX_LENGTH} characters. The largest parts lose their positions until it fits, the main one last.
+     *
+     * @param main the part that earlier releases read, which must have positions; null if there is none
+     * @param onTruncated runs if a part loses its positions
+     */
+    static String encode(List<TokenPart> others, @Nullable TokenPart main, Runnable onTruncated) {
+        String text = encodeUntruncated(others, main);
+        if (text.length() <= MAX_LENGTH) {
+            return text;
+        }
+        onTruncated.run();
+        List<TokenPart> parts = new ArrayList<>(others);
+        parts.sort(Comparator.comparingInt(part -> -part.positions().size()));
+        for (int i = 0; i < parts.size() && text.length() > MAX_LENGTH; i++) {
+            parts.set(i, TokenPart.primaryOnly(parts.get(i).deploymentId()));
+            text = encodeUntruncated(parts, main);
+        }
+        if (text.length() <= MAX_LENGTH) {
+            return text;
+        }
+        if (main == null) {
+            return encodeUntruncated(List.of(TokenPart.primaryOnly(TokenPart.ALL_DEPLOYMENTS)), null);
+        }
+        List<TokenPart> all = new ArrayList<>(others);
+        all.add(TokenPart.primaryOnly(main.deploymentId()));
+        return encode(all, null, onTruncated);
+    }
+
+    private static String encodeUntruncated(List<TokenPart> others, @Nullable TokenPart main) {
+        StringBuilder text = new StringBuilder(main == null ? "2" : "1");
+        String shadowedLabel =
+                main == null ? "" : main.positions().keySet().iterator().next();
+        int partIndex = 0;
+        for (TokenPart part : others) {
+            if (part.isPrimaryOnly()) {
+                append(text, shadowedLabel, header(part, "", partIndex));
+            }
+            for (Map.Entry<String, Position> shard : part.positions().entrySet()) {
+                append(text, shadowedLabel, header(part, shard.getKey(), partIndex));
+                append(text, shadowedLabel, shard.getValue());
+            }
+            partIndex++;
+        }
+        if (main != null) {
+            append(text, shadowedLabel, header(main, "", partIndex));
+            main.positions().forEach((label, position) -> append(text, label, position));
+        }
+        return text.toString();
+    }
+
+    private static Position header(TokenPart part, String label, int partIndex) {
+        String slots = CLUSTER_LABEL.matcher(label).matches()
+                ? label.substring(TokenPart.CLUSTER_LABEL_PREFIX.length())
+                : NO_SLOTS;
+        return new Position(HEADER_PREFIX + part.deploymentId() + slots, partIndex);
+    }
+
+    private static void append(StringBuilder text, String label, Position position) {
+        text.append('~').append(URLEncoder.encode(label, StandardCharsets.UTF_8));
+        text.append('~').append(position.history()).append('~').append(position.offset());
+    }
+}

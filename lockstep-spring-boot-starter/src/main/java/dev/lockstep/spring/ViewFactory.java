@@ -1,0 +1,111 @@
+package dev.lockstep.spring;
+
+import dev.lockstep.client.Consistency;
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.Session;
+import dev.lockstep.client.View;
+import dev.lockstep.spring.LockstepProperties.Propagation;
+import dev.lockstep.spring.LockstepProperties.Reads;
+import io.lettuce.core.ReadFrom;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Creates Lockstep views (client handles with a read routing and write policy) from the {@code lockstep.*} properties.
+ *
+ * @param reads which servers answer reads
+ * @param replicaPreference configures which replicas the client prefers
+ */
+record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep.Builder> replicaPreference) {
+
+    private static final Logger log = LoggerFactory.getLogger(ViewFactory.class);
+
+    private static final Set<ReadFrom> FROM_PRIMARY = Set.of(ReadFrom.UPSTREAM, ReadFrom.UPSTREAM_PREFERRED);
+    private static final Set<ReadFrom> FROM_REPLICAS = Set.of(ReadFrom.REPLICA, ReadFrom.REPLICA_PREFERRED);
+
+    /** @param readFrom the application's setting for Lettuce; reads stay at least as fresh as with it */
+    static ViewFactory of(LockstepProperties properties, Optional<ReadFrom> readFrom, @Nullable String preferReplicas) {
+        Reads reads = properties.view();
+        boolean propagated = properties.session().propagation() != Propagation.NONE;
+        if (properties.staleness() != null
+                && (reads == Reads.PRIMARY || reads == Reads.PRIMARY_PREFERRED || propagated)) {
+            throw new IllegalArgumentException("lockstep.staleness is given beside "
+                    + (propagated
+                            ? "lockstep.session.propagation"
+                            : reads == Reads.PRIMARY ? "lockstep.view=primary" : "lockstep.view=primary-preferred")
+                    + ", which promises something else; leave out one of the two");
+        }
+        if (reads == null) {
+            reads = propagated
+                    ? Reads.SESSION
+                    : readFrom.map(ViewFactory::fromReadFrom).orElse(Reads.PRIMARY);
+        }
+        if (reads == Reads.PRIMARY
+                && properties.staleness() == null
+                && properties.view() == null
+                && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
+            log.warn(
+                    "With read-from=upstream-preferred, Lockstep reads only from the primary, and reads wait for a failover. To read"
+                            + " from a replica meanwhile, set lockstep.view=primary-preferred. To keep waiting, set lockstep.view=primary");
+        }
+        return new ViewFactory(properties, reads, builder -> {
+            if (preferReplicas != null && !preferReplicas.isBlank()) {
+                builder.preferReplicas(preferReplicas);
+            } else {
+                readFrom.ifPresent(builder::preferReplicas);
+            }
+        });
+    }
+
+    boolean readFromReplicas() {
+        return reads != Reads.PRIMARY || properties.staleness() != null;
+    }
+
+    private static Reads fromReadFrom(ReadFrom readFrom) {
+        return FROM_PRIMARY.contains(readFrom)
+                ? Reads.PRIMARY
+                : FROM_REPLICAS.contains(readFrom) ? Reads.REPLICA : Reads.SESSION;
+    }
+
+    /** For calls that belong to no request of a user. */
+    View<String, String> shared(Lockstep lockstep) {
+        return applyProperties(
+                switch (reads) {
+                    case PRIMARY -> lockstep.primary();
+                    case SESSION -> lockstep.session();
+                    case REPLICA -> lockstep.replica();
+                    case PRIMARY_PREFERRED -> lockstep.primaryPreferred();
+                });
+    }
+
+    /**
+     * For the calls of one HTTP request. Never waits for a replica, since the request's session token may demand an offset that does not
+     * exist.
+     */
+    View<String, String> forSession(Session session) {
+        return applyProperties(
+                switch (reads) {
+                    case PRIMARY -> session.primary();
+                    case PRIMARY_PREFERRED -> session.primaryPreferred();
+                    case SESSION, REPLICA -> session.session();
+                });
+    }
+
+    /** For the calls of one request whose token cannot be checked against these servers. */
+    View<String, String> onPrimary(Session session) {
+        return applyProperties(session.primary());
+    }
+
+    private View<String, String> applyProperties(View<String, String> view) {
+        View<String, String> configured = view.onRollback(properties.onRollback())
+                .repairing(properties.lostWrites())
+                .writing(properties.durability().policy());
+        return properties.staleness() == null
+                ? configured
+                : configured.reading(Consistency.boundedStaleness(properties.staleness()));
+    }
+}

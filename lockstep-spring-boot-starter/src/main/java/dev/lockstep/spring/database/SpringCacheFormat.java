@@ -1,0 +1,137 @@
+package dev.lockstep.spring.database;
+
+import dev.lockstep.readthrough.ValueCodec;
+import dev.lockstep.spring.internal.CacheDefinition;
+import dev.lockstep.spring.internal.DeferredEvictions;
+import dev.lockstep.spring.internal.Expiries;
+import dev.lockstep.spring.internal.ImmutableTypes;
+import dev.lockstep.spring.internal.PinnedKeyCache;
+import dev.lockstep.spring.internal.WriterProbe;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.springframework.cache.Cache;
+import org.springframework.data.redis.cache.RedisCache;
+import org.springframework.data.redis.cache.RedisCacheWriter;
+import org.springframework.data.redis.util.ByteUtils;
+
+/**
+ * Exposes how Spring's ordinary {@link RedisCache} builds keys, serializes values and computes expiries, so that the database cache that
+ * replaces it can do the same. Also evicts the ordinary cache's entries.
+ */
+final class SpringCacheFormat extends RedisCache implements ValueCodec<Object>, DeferredEvictions {
+
+    static final Duration MAX_EXPIRY = Duration.ofDays(365);
+
+    /** Reveals how the application's custom writer changes keys and values; null with Spring's writer. */
+    private final @Nullable WriterProbe probe;
+
+    private volatile @Nullable Boolean writerTransformsValues;
+
+    SpringCacheFormat(CacheDefinition definition) {
+        super(definition.name(), definition.writer(), definition.configuration());
+        probe = definition.probe();
+    }
+
+    /** The text by which all processes know a key. */
+    String textOf(Object key) {
+        return convertKey(key);
+    }
+
+    /** The calling thread's key prefix. */
+    String prefix() {
+        return createCacheKey("");
+    }
+
+    /** Includes what the application's own writer adds, such as a tenant. */
+    byte[] redisKeyOf(String prefixedKey) {
+        byte[] key = serializeCacheKey(prefixedKey);
+        return probe == null ? key : Objects.requireNonNullElse(probe.redisKey(key), key);
+    }
+
+    /** Whether the application's own writer would store this thread's values in a way that a database cache cannot reproduce. */
+    boolean isWriterOpaque() {
+        if (probe == null) {
+            return false;
+        }
+        if (probe.redisKey(serializeCacheKey(prefix())) == null) {
+            return true;
+        }
+        Boolean transforms = writerTransformsValues;
+        if (transforms == null) {
+            transforms = probe.transformsValues();
+            writerTransformsValues = transforms;
+        }
+        return transforms;
+    }
+
+    boolean writerRewrites(String prefix) {
+        return probe != null && !Arrays.equals(redisKeyOf(prefix), serializeCacheKey(prefix));
+    }
+
+    /** An application's own writer may take a star in an evicted key for a wildcard. */
+    boolean mayBePattern(Object key) {
+        return probe != null && textOf(key).contains("*");
+    }
+
+    boolean hasSameEncoding(@Nullable Object one, @Nullable Object other) {
+        if (one == null || other == null) {
+            return one == other;
+        }
+        return Arrays.equals(encode(one), encode(decode(encode(other))));
+    }
+
+    Duration expiryOf(Object key, @Nullable Object value, boolean synchronizedLoad) {
+        Duration expiry =
+                synchronizedLoad ? Expiries.ofSynchronizedLoad(this, key, value) : Expiries.of(this, key, value);
+        return expiry.isZero() || expiry.compareTo(MAX_EXPIRY) > 0 ? MAX_EXPIRY : expiry;
+    }
+
+    /** Does not call an application's function, which may need a real key, a value or a tenant. */
+    Duration maxExpiry() {
+        boolean fixed = RedisCacheWriter.TtlFunction.persistent()
+                .getClass()
+                .isInstance(getCacheConfiguration().getTtlFunction());
+        return fixed ? expiryOf(getName(), null, false) : MAX_EXPIRY;
+    }
+
+    @Override
+    public Runnable prepareEviction(@Nullable Object key) {
+        return new PlainEviction(
+                this, ByteBuffer.wrap(redisKeyOf(createCacheKey(key == null ? "*" : key))), key == null);
+    }
+
+    private record PlainEviction(RedisCache cache, ByteBuffer redisKey, boolean isPattern) implements Runnable {
+        @Override
+        public void run() {
+            Cache pinned = new PinnedKeyCache(cache, ByteUtils.getBytes(redisKey));
+            if (isPattern) {
+                pinned.clear();
+            } else {
+                pinned.evict("");
+            }
+        }
+    }
+
+    /** Spring gives each caller its own object, which the caller may change. */
+    @Override
+    public boolean isShareable(Object value) {
+        return ImmutableTypes.isImmutable(value.getClass());
+    }
+
+    @Override
+    public byte[] encode(Object value) {
+        return serializeCacheValue(value);
+    }
+
+    @Override
+    public Object decode(byte[] bytes) {
+        Object value = deserializeCacheValue(bytes);
+        if (value == null) {
+            throw new IllegalArgumentException("No value");
+        }
+        return value;
+    }
+}

@@ -1,0 +1,84 @@
+package dev.lockstep.spring.internal;
+
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.bind.AbstractBindHandler;
+import org.springframework.boot.context.properties.bind.BindContext;
+import org.springframework.boot.context.properties.bind.BindHandler;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
+import org.springframework.core.convert.ConverterNotFoundException;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
+
+/**
+ * Skips an environment variable that has the name of a whole group of settings, which Spring Boot would refuse. It is meant for another
+ * program: {@code LOCKSTEP} for a script, or the {@code LOCKSTEP_CACHE_PORT} that Kubernetes sets for a Service named lockstep-cache.
+ */
+public final class ForeignVariableBindHandler extends AbstractBindHandler {
+
+    private static final Logger log = LoggerFactory.getLogger(ForeignVariableBindHandler.class);
+
+    private static final ConfigurationPropertyName ROOT = ConfigurationPropertyName.of("lockstep");
+
+    /** In a properties file, all that follows an unescaped colon becomes the value. */
+    private static final Pattern REST_OF_NAME = Pattern.compile("[^\\[=]*\\.[^=]+=.*");
+
+    /** The starter binds its settings several times. */
+    private static final Set<ConfigurationPropertyName> WARNED = ConcurrentHashMap.newKeySet();
+
+    public ForeignVariableBindHandler(BindHandler next) {
+        super(next);
+    }
+
+    @Override
+    public @Nullable Object onFailure(
+            ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error) throws Exception {
+        ConfigurationPropertySource source = sourceOf(name, context);
+        // A setting with a wrong value has a converter, and fails in another way.
+        if (source == null
+                || !(error instanceof ConverterNotFoundException)
+                || !(ROOT.equals(name) || ROOT.isAncestorOf(name))) {
+            return super.onFailure(name, target, context, error);
+        }
+        if (!(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource)) {
+            Object value = Objects.requireNonNull(source.getConfigurationProperty(name))
+                    .getValue();
+            if (REST_OF_NAME.matcher(value.toString()).matches()) {
+                // Without the cause, since Spring Boot would report only that.
+                throw new IllegalArgumentException(
+                        "The name of this property ends at a colon. In a properties file, put the cache's name in brackets and write \\: there, as in [role\\:*]");
+            }
+            return super.onFailure(name, target, context, error);
+        }
+        if (!ROOT.equals(name)) {
+            if (WARNED.add(name)) {
+                log.warn(
+                        "Lockstep ignores the environment variable for {}, which is a group of settings. If the"
+                                + " variable is meant for Lockstep, add the name of one setting to it",
+                        name);
+            }
+            return null;
+        }
+        // After a failure, the binder neither creates the defaults nor tells the other handlers that it has finished.
+        Object defaults = new Binder().bindOrCreate(name.toString(), target);
+        onFinish(name, target, context, defaults);
+        return defaults;
+    }
+
+    /** The source that provides a property's value; null if none does. */
+    private static @Nullable ConfigurationPropertySource sourceOf(ConfigurationPropertyName name, BindContext context) {
+        for (ConfigurationPropertySource source : context.getSources()) {
+            if (source.getConfigurationProperty(name) != null) {
+                return source;
+            }
+        }
+        return null;
+    }
+}

@@ -1,0 +1,371 @@
+package dev.lockstep.sync.internal.apply;
+
+import dev.lockstep.sync.internal.command.CommandAdapter;
+import dev.lockstep.sync.internal.command.CommandEffect;
+import dev.lockstep.sync.internal.command.CommandFilter;
+import dev.lockstep.sync.internal.command.CrossSlotRule;
+import dev.lockstep.sync.internal.command.ExpectedReply;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.SlotCommand;
+import dev.lockstep.sync.internal.command.TargetCapabilities;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.failure.StreamStopsException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.sink.ExpiryGrace;
+import dev.lockstep.sync.internal.spool.ArrivalTimes;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Turns each unit (command or transaction) of a replication stream into an {@link ApplyPlan} for one target. It drops keys that are not
+ * selected, adapts commands to the target's version, and groups them by slot. Confined to one thread.
+ *
+ * <p>Metadata keys are the keys in which a copy stores its state in its target. They appear in the stream if the source is itself the
+ * target of another copy, and are not copied.
+ */
+public final class ApplyPlanner {
+
+    /** The commands that set expiry times of hash fields. These times are never delayed, nor are those inside a RESTORE payload. */
+    private static final Set<ReplicatedCommand> FIELD_EXPIRY_COMMANDS =
+            Set.of(ReplicatedCommand.HPEXPIREAT, ReplicatedCommand.HSETEX);
+
+    private static final byte[] METADATA_PREFIX = MetadataKeys.prefixBytes();
+    private static final int XCLAIM_FIRST_ID_INDEX = 5;
+
+    private final TargetCapabilities target;
+    private final CommandAdapter adapter;
+    private final KeySelection selection;
+    private final LongSupplier wallClockMillis;
+    private final ArrivalTimes arrivals;
+    /** Caches the last lookup, since most units arrived together with their predecessor. */
+    private ArrivalTimes.Part lastArrival = new ArrivalTimes.Part(0, OptionalLong.empty());
+
+    private boolean delaysExpiry;
+    private boolean sourceClaimsDeletedEntries;
+    private boolean stripsJustId;
+    private Supplier<List<String>> fenceKeys = List::of;
+
+    /**
+     * @param wallClockMillis milliseconds since 1970
+     * @param arrivals when each part of the stream arrived
+     */
+    public ApplyPlanner(
+            CommandAdapter adapter, KeySelection selection, LongSupplier wallClockMillis, ArrivalTimes arrivals) {
+        this.arrivals = arrivals;
+        this.target = adapter.capabilities();
+        this.adapter = adapter;
+        this.selection = selection;
+        this.wallClockMillis = wallClockMillis;
+    }
+
+    /** Sets whether {@link ExpiryGrace#GRACE_MILLIS} is added to expiry times, so that keys do not expire while the target lags. */
+    public void delayExpiry(boolean enabled) {
+        delaysExpiry = enabled;
+    }
+
+    /** Registers additional metadata keys that must stay in database 0 after a SWAPDB. */
+    public void keepInDatabaseZero(Supplier<List<String>> keys) {
+        fenceKeys = keys;
+    }
+
+    /**
+     * Call this if the source is older than Redis 7.0. Its XCLAIM keeps a deleted entry pending, while later versions drop the entry and
+     * return an empty reply. An empty reply then reveals a difference.
+     */
+    public void expectClaimsOfDeletedEntries() {
+        sourceClaimsDeletedEntries = true;
+    }
+
+    /**
+     * Call this if only the target is older than Redis 7.0. It keeps a deleted entry pending, which its reply reveals only without JUSTID.
+     */
+    public void stripJustIdFromClaims() {
+        stripsJustId = true;
+    }
+
+    public boolean delaysExpiry() {
+        return delaysExpiry;
+    }
+
+    /** Handles commands that sync or the target does not know. */
+    @FunctionalInterface
+    public interface UnknownCommandHandler {
+        /** Returns whether it has handled the command, which is then skipped. */
+        boolean tryHandle(int database, RespCommand command) throws RetryLaterException, InterruptedException;
+    }
+
+    /** @throws OperatorNeededException if the unit has a command that cannot be applied */
+    public ApplyPlan plan(ReplicationUnit unit, UnknownCommandHandler unknownCommands)
+            throws RetryLaterException, InterruptedException {
+        if (unit.endOffset() > lastArrival.endOffset()) {
+            lastArrival = arrivals.partAt(unit.endOffset());
+        }
+        long sentAtMillis = lastArrival.arrivalMillis().isPresent()
+                ? lastArrival.arrivalMillis().getAsLong()
+                : wallClockMillis.getAsLong();
+        return new PlanBuilder(unit, unknownCommands).build(sentAtMillis);
+    }
+
+    /** Whether it is unknown when the source sent the last planned unit, because it was delayed before it arrived. */
+    public boolean isSendTimeUnknown() {
+        return lastArrival.arrivalMillis().isEmpty();
+    }
+
+    /** Gathers the steps of one unit, effect by effect. */
+    private final class PlanBuilder implements CommandEffect.Visitor {
+
+        private final ReplicationUnit unit;
+        private final UnknownCommandHandler unknownCommands;
+        private final List<ApplyPlan.Step> steps = new ArrayList<>(1);
+
+        /** Most units have one command, so this is immutable and small until a second one comes. */
+        private Map<Integer, List<TargetCommand>> commandsBySlot = Map.of();
+
+        private boolean isMapMutable;
+
+        // State of the command being visited.
+        private int database;
+        private boolean mayExistAlready;
+
+        PlanBuilder(ReplicationUnit unit, UnknownCommandHandler unknownCommands) {
+            this.unit = unit;
+            this.unknownCommands = unknownCommands;
+        }
+
+        ApplyPlan build(long sentAtMillis) throws RetryLaterException, InterruptedException {
+            for (int i = 0; i < unit.commandCount(); i++) {
+                database = unit.database(i);
+                if (renamesFromMetadataKey(unit.command(i)) || computesFromMetadataKeys(unit.command(i))) {
+                    visit(new CommandEffect.Unknown(
+                            unit.command(i),
+                            unit.command(i).name() + " takes its value from a key that is not copied"));
+                    continue;
+                }
+                CommandFilter.Result filtered = CommandFilter.filter(unit.command(i), database, selection);
+                if (filtered.refusalReason() != null) {
+                    throw streamStopped(filtered.refusalReason(), "");
+                }
+                if (filtered.args() != null) {
+                    mayExistAlready = filtered.mayExistAlready();
+                    CommandEffect effect = filtered.needsRecopy()
+                            ? new CommandEffect.Unknown(filtered.args(), "only one of the command's keys is copied")
+                            : adapter.effectOf(filtered.args(), database, sentAtMillis);
+                    effect.accept(this);
+                }
+            }
+            endSlotLocalStep();
+            return new ApplyPlan(steps.size() == 1 ? List.of(steps.get(0)) : steps);
+        }
+
+        /**
+         * Whether an upstream copy renames a large value into place. It built the value under a metadata key, so those commands were not
+         * copied.
+         */
+        private boolean renamesFromMetadataKey(RespCommand args) {
+            return args.argCount() == 3
+                    && args.argStartsWith(1, METADATA_PREFIX)
+                    && args.argEquals(0, "RENAME")
+                    && !selection.selectsUserKey(new DatabaseKey(database, args.view(1)))
+                    && selection.selectsUserKey(new DatabaseKey(database, args.view(2)));
+        }
+
+        /**
+         * Whether an upstream copy computes a cross-slot result from inputs that it staged under metadata keys. Not checked with a key
+         * mapping, which gives such names to all excluded keys.
+         */
+        private boolean computesFromMetadataKeys(RespCommand args) {
+            if (database != 0 || !unit.isTransaction() || !selection.mapping().isIdentity()) {
+                return false;
+            }
+            ReplicatedCommand command = ReplicatedCommand.of(args);
+            return command != null
+                    && command.crossSlotRule() == CrossSlotRule.COMPUTED
+                    && Arrays.stream(command.keyPositions().indexesOrEmpty(args))
+                            .anyMatch(keyIndex -> args.argStartsWith(keyIndex, METADATA_PREFIX));
+        }
+
+        @Override
+        public void visit(CommandEffect.SingleSlot effect) {
+            SlotCommand command = effect.command();
+            if (sourceClaimsDeletedEntries && command.type() == ReplicatedCommand.XCLAIM) {
+                add(command, ExpectedReply.NON_EMPTY);
+            } else if (stripsJustId && command.type() == ReplicatedCommand.XCLAIM) {
+                add(withoutJustId(command), ExpectedReply.NON_EMPTY);
+            } else {
+                add(command, mayExistAlready ? ExpectedReply.ANY : command.expectedReply());
+            }
+        }
+
+        /** A primary sends RETRYCOUNT with it, so the count of deliveries stays right. */
+        private static SlotCommand withoutJustId(SlotCommand claim) {
+            RespCommand args = claim.args();
+            byte[][] kept = IntStream.range(0, args.argCount())
+                    .filter(index -> index < XCLAIM_FIRST_ID_INDEX || !args.argEquals(index, "JUSTID"))
+                    .mapToObj(args::bytes)
+                    .toArray(byte[][]::new);
+            return new SlotCommand(claim.type(), RespCommand.of(kept), claim.slot());
+        }
+
+        @Override
+        public void visit(CommandEffect.Split split) {
+            split.commands().forEach(command -> add(command, command.expectedReply()));
+        }
+
+        @Override
+        public void visit(CommandEffect.SwapDatabases swap) {
+            if (selection.metadataKeys().isNamed() && swap.first() != swap.second()) {
+                throw new DivergenceException("the source swapped two databases, and other copies share the target");
+            }
+            addSwapCommands(commandsOf(0), swap);
+        }
+
+        @Override
+        public void visit(CommandEffect.CrossSlot crossSlot) {
+            CommandEffect.CrossSlot adapted = crossSlot instanceof CommandEffect.Functions functions
+                    ? withConvertedPayload(functions)
+                    : crossSlot;
+            endSlotLocalStep();
+            steps.add(new ApplyPlan.Step.CrossSlot(adapted, database));
+        }
+
+        @Override
+        public void visit(CommandEffect.NoOp nothing) {}
+
+        @Override
+        public void visit(CommandEffect.Framing framing) {
+            throw new IllegalStateException("Sync cannot apply " + framing);
+        }
+
+        @Override
+        public void visit(CommandEffect.SlotEvent event) {
+            throw new SlotsMovedException("the source moves whole slots at once (offset " + unit.endOffset() + ")");
+        }
+
+        @Override
+        public void visit(CommandEffect.Unknown unknown) throws RetryLaterException, InterruptedException {
+            if (!unknownCommands.tryHandle(database, unknown.args())) {
+                throw streamStopped(unknown.reason(), "");
+            }
+        }
+
+        @Override
+        public void visit(CommandEffect.Refused refused) {
+            throw streamStopped(refused.reason(), refused.resumable() ? ". The copy then continues from here" : "");
+        }
+
+        private void endSlotLocalStep() {
+            if (!commandsBySlot.isEmpty()) {
+                steps.add(new ApplyPlan.Step.SlotLocal(commandsBySlot));
+                commandsBySlot = Map.of();
+                isMapMutable = false;
+            }
+        }
+
+        private List<TargetCommand> commandsOf(int slot) {
+            if (!isMapMutable) {
+                commandsBySlot = new LinkedHashMap<>(commandsBySlot);
+                commandsBySlot.replaceAll((ignored, commands) -> new ArrayList<>(commands));
+                isMapMutable = true;
+            }
+            return commandsBySlot.computeIfAbsent(slot, ignored -> new ArrayList<>());
+        }
+
+        private OperatorNeededException streamStopped(String reason, String suffix) {
+            return new StreamStopsException(
+                    "The copy stops before offset " + unit.endOffset() + " of the source's stream: " + reason + suffix,
+                    unit.endOffset(),
+                    reason);
+        }
+
+        private void add(SlotCommand command, ExpectedReply expected) {
+            if (target.sharded() && database != 0) {
+                throw new OperatorNeededException("The source writes to database " + database
+                        + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
+            }
+            if (database >= target.databaseCount()) {
+                throw new OperatorNeededException("The source writes to database " + database + ", and the target has "
+                        + target.databaseCount() + ". Set databases in its configuration to more");
+            }
+            if (database == 0 && writesMetadataKey(command)) {
+                return;
+            }
+            SlotCommand written = command.type() == ReplicatedCommand.RESTORE ? withConvertedPayload(command) : command;
+            written = delaysExpiry && !FIELD_EXPIRY_COMMANDS.contains(command.type())
+                    ? written.withDelayedExpiry(ExpiryGrace.GRACE_MILLIS)
+                    : written;
+            TargetCommand planned = new TargetCommand(database, written.args(), expected);
+            if (commandsBySlot.isEmpty()) {
+                commandsBySlot = Collections.singletonMap(command.slot(), List.of(planned));
+            } else {
+                commandsOf(command.slot()).add(planned);
+            }
+        }
+    }
+
+    /** The same RESTORE with a payload that the target accepts. */
+    private SlotCommand withConvertedPayload(SlotCommand command) {
+        byte[] payload = command.args().bytes(3);
+        byte[] key = command.args().bytes(1);
+        byte[] converted = convertPayload(payload, "the key '" + KeyText.abbreviate(key) + "'");
+        return converted == payload
+                ? command
+                : new SlotCommand(command.type(), command.args().withArg(3, converted), command.slot());
+    }
+
+    private CommandEffect.Functions withConvertedPayload(CommandEffect.Functions functions) {
+        return functions.args().argEquals(1, "RESTORE")
+                ? new CommandEffect.Functions(
+                        functions
+                                .args()
+                                .withArg(2, convertPayload(functions.args().bytes(2), "the function libraries")),
+                        functions.mayFail())
+                : functions;
+    }
+
+    private byte[] convertPayload(byte[] payload, String description) {
+        try {
+            return adapter.convertPayload(payload);
+        } catch (OperatorNeededException e) {
+            throw new OperatorNeededException(
+                    "The copy stops before a RESTORE of " + description + ": " + e.getMessage(), e);
+        }
+    }
+
+    private static boolean writesMetadataKey(SlotCommand command) {
+        for (int keyIndex : command.type().keyPositions().indexesIn(command.args())) {
+            if (command.args().argStartsWith(keyIndex, METADATA_PREFIX)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Swaps the databases, and moves this copy's metadata keys back to database 0. */
+    private void addSwapCommands(List<TargetCommand> commands, CommandEffect.SwapDatabases swap) {
+        commands.add(new TargetCommand(0, swap.args(), ExpectedReply.ANY));
+        if (swap.first() != swap.second() && (swap.first() == 0 || swap.second() == 0)) {
+            int otherDatabase = Math.max(swap.first(), swap.second());
+            Stream.concat(selection.metadataKeys().persistentUnshardedKeys().stream(), fenceKeys.get().stream())
+                    .forEach(key -> commands.add(
+                            new TargetCommand(otherDatabase, RespCommand.of("MOVE", key, "0"), ExpectedReply.ANY)));
+        }
+    }
+}

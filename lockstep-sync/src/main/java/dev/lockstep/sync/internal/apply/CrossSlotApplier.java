@@ -1,0 +1,237 @@
+package dev.lockstep.sync.internal.apply;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandEffect;
+import dev.lockstep.sync.internal.command.ExpectedReply;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.KeyDiffersException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.FunctionLibraries;
+import dev.lockstep.sync.internal.sink.SharedLibraries;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetSweep;
+import dev.lockstep.topology.SlotRange;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+
+/** Applies replicated commands that span several slots of the target, such as a RENAME into another slot. Confined to one thread. */
+public final class CrossSlotApplier {
+    /* A transaction covers only one slot, so such a command is applied in parts. Each part commits with its slot's checkpoint (the stream
+     * position that the slot has reached). The order never loses data: first the destination is written from the target's own data, then
+     * the origin is removed. The slots contain everything before the command and nothing after it, so they have the values that the source
+     * had. After a crash between two parts, the checkpoints show which are done, and the others still find their input.
+     *
+     * An input from another slot is copied by DUMP and RESTORE to a temporary key that exists only within the transaction. A reader of the
+     * target may see one part without the other. */
+
+    /** Tracks and commits the parts of one step. */
+    public interface PartCommitter {
+        /** Advances to the next part. Returns false if it has already been applied to the slot. */
+        boolean beginNextPart(int slot);
+
+        /** Whether the current part, or a later one, has been applied to the slot. */
+        boolean isApplied(int slot);
+
+        /** Commits the current part, and waits for that. */
+        void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException;
+
+        /** Queues the current part, ahead of everything later in its slot. */
+        void enqueue(int slot, List<TargetCommand> commands);
+    }
+
+    private final TargetNodes primaries;
+    private final Supplier<BitSet> sourceSlots;
+    private final KeySelection selection;
+    private final FunctionLibraries libraries;
+
+    /** @param sourceSlots supplies the current slots of the source shard */
+    public CrossSlotApplier(
+            TargetNodes primaries, Supplier<BitSet> sourceSlots, KeySelection selection, FunctionLibraries libraries) {
+        this.selection = selection;
+        this.libraries = libraries;
+        this.primaries = primaries;
+        this.sourceSlots = sourceSlots;
+    }
+
+    public void apply(ApplyPlan.Step.CrossSlot step, PartCommitter committer)
+            throws RetryLaterException, InterruptedException {
+        step.effect().acceptCrossSlot(new CommandEffect.CrossSlotVisitor() {
+            @Override
+            public void visit(CommandEffect.Relocation relocation) throws RetryLaterException, InterruptedException {
+                relocate(relocation, committer);
+            }
+
+            @Override
+            public void visit(CommandEffect.Transfer transfer) throws RetryLaterException, InterruptedException {
+                transfer(transfer, committer);
+            }
+
+            @Override
+            public void visit(CommandEffect.Computation computation) throws RetryLaterException, InterruptedException {
+                compute(computation, committer);
+            }
+
+            @Override
+            public void visit(CommandEffect.Flush flush) throws RetryLaterException, InterruptedException {
+                flush(sourceSlots.get(), flush.allDatabases() ? -1 : step.database(), committer);
+            }
+
+            @Override
+            public void visit(CommandEffect.FlushSlots flush) throws RetryLaterException, InterruptedException {
+                BitSet flushed = SlotRange.toSet(flush.slots());
+                flushed.and(sourceSlots.get());
+                flush(flushed, -1, committer);
+            }
+
+            @Override
+            public void visit(CommandEffect.Functions functions) throws RetryLaterException, InterruptedException {
+                if (!SharedLibraries.shouldForward(primaries, functions.args())) {
+                    return;
+                }
+                libraries.onStreamChange();
+                for (TargetNode primary : primaries.all()) {
+                    applyFunctionCommand(functions, primary);
+                }
+            }
+        });
+    }
+
+    /**
+     * Deletes the keys of these slots, except in slots with a later write, which have been flushed already. Flushing any other slot again
+     * is safe.
+     *
+     * @param database -1 for all databases
+     */
+    private void flush(BitSet slotsToFlush, int database, PartCommitter committer)
+            throws RetryLaterException, InterruptedException {
+        committer.beginNextPart(0);
+        new TargetSweep(primaries, slotsToFlush, selection)
+                .deleteAll(database, slot -> committer.isApplied(primaries.isSharded() ? slot : 0));
+    }
+
+    /** A slot that supplies a value must not be past this step, since the value may have changed. */
+    private static void requireNotApplied(PartCommitter committer, int slot) {
+        if (committer.isApplied(slot)) {
+            throw new KeyDiffersException("a failover of the target took back what had come from another slot");
+        }
+    }
+
+    /** Applies a RENAME or COPY across slots. */
+    private void relocate(CommandEffect.Relocation relocation, PartCommitter committer)
+            throws RetryLaterException, InterruptedException {
+        CommandEffect.SlotKey from = relocation.from();
+        CommandEffect.SlotKey to = relocation.to();
+        if (committer.beginNextPart(to.slot())) {
+            requireNotApplied(committer, from.slot());
+            ServerConnection node = connectionFor(from.slot());
+            ExpiryQuery.PendingExpiry pendingExpiry = node.expiryQuery().send(node, from.bytes());
+            byte[] value = node.call(dump(from.bytes())).bytes();
+            long expireAtMillis = pendingExpiry.awaitMillis();
+            if (value == null) {
+                throw new KeyDiffersException("the key that is renamed or copied is not there");
+            }
+            committer.commit(
+                    to.slot(),
+                    List.of(command(
+                            ascii("RESTORE"),
+                            to.bytes(),
+                            ascii(Long.toString(Math.max(0, expireAtMillis))),
+                            value,
+                            ascii("REPLACE"),
+                            ascii("ABSTTL"))));
+        }
+        if (!relocation.keepsSource() && committer.beginNextPart(from.slot())) {
+            committer.enqueue(from.slot(), List.of(command(ascii("DEL"), from.bytes())));
+        }
+    }
+
+    /** Moves one element between two collections, as LMOVE does. */
+    private void transfer(CommandEffect.Transfer transfer, PartCommitter committer)
+            throws RetryLaterException, InterruptedException {
+        if (committer.beginNextPart(transfer.toSlot())) {
+            requireNotApplied(committer, transfer.fromSlot());
+            byte[] element = transfer.element();
+            if (element == null) {
+                element = connectionFor(transfer.fromSlot())
+                        .call(transfer.peekCommand())
+                        .bytes();
+            }
+            if (element == null) {
+                throw new KeyDiffersException("there is nothing to be moved from one list to another");
+            }
+            committer.commit(
+                    transfer.toSlot(), List.of(new TargetCommand(0, transfer.addCommand(element), ExpectedReply.ANY)));
+        }
+        if (committer.beginNextPart(transfer.fromSlot())) {
+            committer.enqueue(
+                    transfer.fromSlot(), List.of(new TargetCommand(0, transfer.removeCommand(), ExpectedReply.ANY)));
+        }
+    }
+
+    /** Runs a command such as ZUNIONSTORE in its destination's slot, on temporary copies of the inputs from other slots. */
+    private void compute(CommandEffect.Computation computation, PartCommitter committer)
+            throws RetryLaterException, InterruptedException {
+        if (!committer.beginNextPart(computation.slot())) {
+            return;
+        }
+        List<TargetCommand> commands = new ArrayList<>();
+        List<TargetCommand> removals = new ArrayList<>();
+        Map<Integer, byte[]> tempKeysByIndex = new HashMap<>();
+        RespCommand args = computation.args();
+        List<CompletableFuture<Reply>> dumps = new ArrayList<>();
+        for (int keyIndex : computation.keysInOtherSlots()) {
+            requireNotApplied(committer, args.slot(keyIndex));
+            dumps.add(connectionFor(args.slot(keyIndex)).send(dump(args.bytes(keyIndex))));
+        }
+        for (int i = 0; i < dumps.size(); i++) {
+            int keyIndex = computation.keysInOtherSlots().get(i);
+            byte[] tempKey = ascii(primaries.metadataKeys().checkpointKey(computation.slot()) + ":copy:" + keyIndex);
+            byte[] value = connectionFor(args.slot(keyIndex))
+                    .await(dumps.get(i), dump(args.bytes(keyIndex)))
+                    .bytes();
+            tempKeysByIndex.put(keyIndex, tempKey);
+            if (value != null) {
+                commands.add(command(ascii("RESTORE"), tempKey, ascii("0"), value, ascii("REPLACE")));
+                removals.add(command(ascii("DEL"), tempKey));
+            }
+        }
+        commands.add(new TargetCommand(0, computation.withTempKeys(tempKeysByIndex), ExpectedReply.ANY));
+        commands.addAll(removals);
+        committer.commit(computation.slot(), commands);
+    }
+
+    private void applyFunctionCommand(CommandEffect.Functions functions, TargetNode primary)
+            throws RetryLaterException, InterruptedException {
+        try {
+            primary.connection().call(functions.args());
+        } catch (OperatorNeededException e) {
+            if (!functions.mayFail()) {
+                throw e;
+            }
+        }
+    }
+
+    private ServerConnection connectionFor(int slot) {
+        return primaries.nodeOf(slot).connection();
+    }
+
+    private static RespCommand dump(byte[] key) {
+        return RespCommand.of(ascii("DUMP"), key);
+    }
+
+    private static TargetCommand command(byte[]... args) {
+        return new TargetCommand(0, RespCommand.of(args), ExpectedReply.ANY);
+    }
+}

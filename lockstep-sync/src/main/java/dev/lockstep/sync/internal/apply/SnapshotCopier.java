@@ -1,0 +1,335 @@
+package dev.lockstep.sync.internal.apply;
+
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.rdb.ConvertedValue;
+import dev.lockstep.sync.internal.rdb.DumpPayload;
+import dev.lockstep.sync.internal.rdb.FieldGrace;
+import dev.lockstep.sync.internal.rdb.LibraryPayload;
+import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
+import dev.lockstep.sync.internal.rdb.RawValue;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.rdb.RdbSplitter;
+import dev.lockstep.sync.internal.rdb.RdbString;
+import dev.lockstep.sync.internal.rdb.RdbType;
+import dev.lockstep.sync.internal.rdb.RestoreEncoding;
+import dev.lockstep.sync.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.rdb.SnapshotMetadata;
+import dev.lockstep.sync.internal.sink.ExpiryGrace;
+import dev.lockstep.sync.internal.sink.SlotRouting;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.topology.internal.KeySlot;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/** Copies one RDB snapshot to the target, sending each key to the node that owns its slot. Confined to one thread. */
+public final class SnapshotCopier {
+    /* Every command replaces its key, and no key occurs twice, so neither order nor repetition matters. The copy can therefore resume from
+     * any byte position before which all commands were acknowledged. That is safe until the first command of the replication stream has
+     * been applied. */
+
+    static final int KEYS_PER_PROGRESS_REPORT = 1 << 12;
+
+    /** Observes the keys and the progress of the copy. */
+    public interface Callbacks {
+        /**
+         * Called for each key of the snapshot, even before the resume position.
+         *
+         * @return false to skip the key
+         */
+        boolean acceptKey(int database, ByteBuffer key);
+
+        /**
+         * Called for each function library of the snapshot, even before the resume position.
+         *
+         * @param code null if it is too long
+         */
+        default void onLibrary(byte @Nullable [] code) throws RetryLaterException, InterruptedException {}
+
+        /** Whether the function library at the cursor is to be sent. */
+        default boolean shouldSendLibrary() {
+            return true;
+        }
+
+        /** Reports that the target has acknowledged everything before this snapshot position. */
+        void onAcknowledged(long position) throws RetryLaterException, InterruptedException;
+    }
+
+    private final SlotRouting routing;
+    private final RdbFormat targetFormat;
+    private final Map<RdbType, RestoreEncoding> stamps = new EnumMap<>(RdbType.class);
+    private final Function<RdbType, RestoreEncoding> stampOf;
+    private final RdbSplitter splitter;
+    private final Map<TargetNode, SnapshotWriter> writers = new LinkedHashMap<>();
+    private final int databaseCount;
+    private final KeySelection selection;
+    private final Set<Loss> allowedLosses;
+    private final Consumer<String> lossWarnings;
+    private final LargeValueWriter largeValues;
+    private @Nullable ModuleTypeProbe moduleProbe;
+    private @Nullable SnapshotWriter lastWriter;
+
+    private long keysRead;
+    private LongUnaryOperator keyExpiryMapper = ExpiryGrace::withGrace;
+    private @Nullable ProvisionalTimes provisionalFieldTimes;
+    private @Nullable DryRunSink dryRunSink;
+    private @Nullable WriteAdmission admission;
+    private boolean wroteProvisionalFieldTimes;
+    private Lock largeValueLock = new ReentrantLock();
+
+    /**
+     * @param targetFormat the target's own RDB format
+     * @param databaseCount how many the target has
+     * @param selection keys outside it are skipped, as if the snapshot lacked them
+     * @param allowedLosses the parts that values may lose
+     * @param lossWarnings receives a warning for each part that a value lost
+     */
+    public SnapshotCopier(
+            SnapshotBytes snapshot,
+            SlotRouting routing,
+            RdbFormat targetFormat,
+            int databaseCount,
+            KeySelection selection,
+            Set<Loss> allowedLosses,
+            Consumer<String> lossWarnings) {
+        this.allowedLosses = allowedLosses;
+        this.lossWarnings = lossWarnings;
+        this.largeValues = new LargeValueWriter(routing, selection);
+        this.selection = selection;
+        this.databaseCount = databaseCount;
+        this.routing = routing;
+        this.targetFormat = targetFormat;
+        this.stampOf = type -> RestoreEncoding.of(type, targetFormat);
+        this.splitter = new RdbSplitter(snapshot);
+    }
+
+    /**
+     * Overrides how expiry times are written. By default keys get extra time, so that they do not expire during the copy, and hash fields
+     * do not.
+     *
+     * @param forKeys maps a key's expiry time to the time to write
+     * @param forFields null if hash fields keep their original times
+     */
+    public void setExpiryMapping(LongUnaryOperator forKeys, @Nullable ProvisionalTimes forFields) {
+        keyExpiryMapper = forKeys;
+        provisionalFieldTimes = forFields;
+    }
+
+    /** Sets the lock that concurrent copiers share, since each slot has only one temporary key for building large values. */
+    public void setLargeValueLock(Lock shared) {
+        largeValueLock = shared;
+    }
+
+    public void setAdmission(WriteAdmission guard) {
+        admission = guard;
+        largeValues.setAdmission(guard);
+    }
+
+    /** Makes {@link #run} pass its writes to a sink instead of storing keys. It also probes module types at the target. */
+    public void enableDryRun(DryRunSink sink) {
+        dryRunSink = sink;
+        moduleProbe = new ModuleTypeProbe(routing, selection);
+    }
+
+    /** Whether any hash field was written with a provisional expiry time. */
+    public boolean wroteProvisionalFieldTimes() {
+        return wroteProvisionalFieldTimes;
+    }
+
+    /** The snapshot's metadata, as far as it has been read. */
+    public SnapshotMetadata facts() {
+        return splitter.facts();
+    }
+
+    /** Whether the current key has an expiry time. May be called from {@link Callbacks#acceptKey}. */
+    public boolean currentKeyExpires() {
+        return splitter.expireAtMillis() >= 0;
+    }
+
+    public long keysRead() {
+        return keysRead;
+    }
+
+    /**
+     * Copies everything after the resume position, blocking for bytes that have not arrived yet.
+     *
+     * @throws OperatorNeededException if the target cannot store a value, or the snapshot is damaged
+     */
+    public void run(long resumePosition, Callbacks callbacks)
+            throws IOException, InterruptedException, RetryLaterException {
+        try {
+            for (RdbSplitter.Item item = splitter.next(); item != RdbSplitter.Item.END; item = splitter.next()) {
+                boolean isKey = item == RdbSplitter.Item.KEY;
+                boolean accepted = !isKey || isSelected();
+                if (isKey && accepted) {
+                    RdbString key = splitter.key();
+                    accepted = callbacks.acceptKey(splitter.db(), ByteBuffer.wrap(key.data(), key.from(), key.length()))
+                            && (!SnapshotInspector.isMetadataKey(splitter.db(), key)
+                                    || selection.mapping().staging().loadsTempKey(SnapshotInspector.copyBytes(key)));
+                } else if (!isKey) {
+                    RdbString code = splitter.value().decodeString(Integer.MAX_VALUE);
+                    callbacks.onLibrary(
+                            code != null
+                                    ? SnapshotInspector.copyBytes(code)
+                                    : dryRunSink != null ? LibraryPayload.code(splitter.value()) : null);
+                }
+                if (accepted && splitter.position() > resumePosition) {
+                    if (isKey) {
+                        sendKey();
+                    } else if (callbacks.shouldSendLibrary()) {
+                        sendFunctions();
+                    }
+                }
+                if (++keysRead % KEYS_PER_PROGRESS_REPORT == 0) {
+                    callbacks.onAcknowledged(Math.max(resumePosition, acknowledgedPosition()));
+                }
+            }
+            for (TargetNode primary : routing.all()) {
+                writer(primary).flushAndAwait(splitter.position());
+            }
+        } finally {
+            writers.values().forEach(SnapshotWriter::discard);
+        }
+    }
+
+    private boolean isSelected() {
+        RdbString key = splitter.key();
+        return selection.isAll()
+                || selection.selectsSourceKey(DatabaseKey.of(splitter.db(), SnapshotInspector.copyBytes(key)));
+    }
+
+    private void sendKey() throws IOException, InterruptedException, RetryLaterException {
+        RestoreEncoding stamp = stamps.computeIfAbsent(splitter.value().type(), stampOf);
+        RdbString key = selection.mapping().renamesKeys()
+                ? RdbString.of(selection.nameAtTarget(SnapshotInspector.copyBytes(splitter.key())))
+                : splitter.key();
+        int database = selection.databaseAtTarget(splitter.db());
+        if (routing.isSharded() && database != 0) {
+            throw new OperatorNeededException("The key '" + SnapshotInspector.displayName(key) + "' is in database "
+                    + database + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
+        }
+        if (database >= databaseCount) {
+            throw new OperatorNeededException(
+                    "The key '" + SnapshotInspector.displayName(key) + "' is in database " + database
+                            + ", and the target has " + databaseCount + ". Set databases in its configuration to more");
+        }
+        int slot = routing.isSharded() ? KeySlot.of(key.data(), key.from(), key.length()) : 0;
+        long expireAtMillis = splitter.expireAtMillis() < 0 ? -1 : mapExpiryMillis(key, splitter.expireAtMillis());
+        SnapshotWriter writer = writer(routing.nodeOf(slot));
+        RawValue value = splitter.value();
+        if (moduleProbe != null && moduleProbe.unprobedType(value) != null) {
+            SnapshotInspector.probeModuleType(
+                    splitter, SnapshotInspector.convert(splitter, targetFormat, allowedLosses), moduleProbe);
+        }
+        ProvisionalTimes provisional = FieldGrace.appliesTo(value.type()) ? provisionalFieldTimes : null;
+        DryRunSink sink = dryRunSink;
+        boolean admitsWhole = admission == null
+                || !admission.appliesTo(writer.primary())
+                || admission.admitValue(
+                        writer.primary(),
+                        key.length(),
+                        SnapshotInspector.convert(splitter, targetFormat, allowedLosses),
+                        () -> writer.flushAndAwait(value.startPosition()));
+        // Fast path: the target accepts the snapshot's bytes unchanged, in one command.
+        if (provisional == null
+                && admitsWhole
+                && value.isRestorableAsIs(stamp)
+                && (largeValues.fitsInOnePayload(writer.primary(), value.payloadLength())
+                        || largeValues.shouldTryOversizedPayload(writer.primary(), value.type()))) {
+            if (sink == null) {
+                writer.writeKey(database, slot, key, value, stamp, expireAtMillis);
+            } else {
+                byte[] name = SnapshotInspector.copyBytes(key);
+                boolean isPlainString =
+                        expireAtMillis < 0 && value.decodeString(SnapshotWriter.MAX_MSET_VALUE_BYTES) != null;
+                sink.onSnapshotValue(
+                        slot,
+                        database,
+                        name,
+                        SnapshotInspector.convert(splitter, targetFormat, allowedLosses),
+                        expireAtMillis);
+                sink.onWholeKeyWrite(slot, database, name, isPlainString, value.payloadLength());
+            }
+            return;
+        }
+        // Otherwise convert the value, and build it piecewise if it is too large for one RESTORE.
+        ConvertedValue conversion = SnapshotInspector.convert(splitter, targetFormat, allowedLosses);
+        conversion.warnings().forEach(lossWarnings);
+        if (provisional != null) {
+            ConvertedValue graced = SnapshotInspector.withFieldGrace(splitter, conversion, provisional);
+            wroteProvisionalFieldTimes |= graced != conversion;
+            conversion = graced;
+        }
+        boolean fitsInOnePayload = admitsWhole && largeValues.fitsInOnePayload(writer.primary(), conversion.length());
+        if (sink != null) {
+            byte[] name = SnapshotInspector.copyBytes(key);
+            sink.onSnapshotValue(slot, database, name, conversion, expireAtMillis);
+            if (fitsInOnePayload) {
+                sink.onWholeKeyWrite(slot, database, name, false, conversion.length());
+            } else {
+                largeValues.dryRun(database, name, conversion, sink);
+            }
+        } else if (fitsInOnePayload) {
+            writer.writeConvertedKey(database, value.startPosition(), key, conversion, expireAtMillis);
+        } else {
+            // The temporary key is registered in database 0 of the node that owns slot 0.
+            writer(routing.nodeOf(0)).flushAndAwait(value.startPosition());
+            writer.flushAndAwait(value.startPosition());
+            largeValueLock.lockInterruptibly();
+            try {
+                largeValues.put(database, SnapshotInspector.copyBytes(key), conversion, expireAtMillis);
+            } finally {
+                largeValueLock.unlock();
+            }
+        }
+    }
+
+    private SnapshotWriter writer(TargetNode primary) {
+        SnapshotWriter writer = lastWriter;
+        if (writer == null || writer.primary() != primary) {
+            writer = writers.computeIfAbsent(primary, SnapshotWriter::new);
+            lastWriter = writer;
+        }
+        return writer;
+    }
+
+    private long mapExpiryMillis(RdbString key, long expireAtMillis) {
+        try {
+            return keyExpiryMapper.applyAsLong(expireAtMillis);
+        } catch (OperatorNeededException e) {
+            throw SnapshotInspector.errorForKey(splitter.db(), SnapshotInspector.copyBytes(key), e);
+        }
+    }
+
+    private void sendFunctions() throws IOException, InterruptedException, RetryLaterException {
+        RestoreEncoding stamp = RestoreEncoding.of(splitter.value().type(), targetFormat);
+        if (!stamp.isAccepted()) {
+            throw DumpPayload.librariesRefused(stamp);
+        }
+        for (TargetNode primary : routing.all()) {
+            writer(primary).writeFunctions(splitter.value(), stamp);
+        }
+    }
+
+    /** The snapshot position before which the target has acknowledged all commands. */
+    private long acknowledgedPosition() {
+        long position = splitter.position();
+        for (SnapshotWriter writer : writers.values()) {
+            position = writer.acknowledgedPosition(position);
+        }
+        return position;
+    }
+}

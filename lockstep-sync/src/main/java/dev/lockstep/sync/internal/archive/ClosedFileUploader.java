@@ -1,0 +1,239 @@
+package dev.lockstep.sync.internal.archive;
+
+import dev.lockstep.sync.internal.file.DataFile;
+import java.io.IOException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import java.util.zip.Deflater;
+import java.util.zip.GZIPOutputStream;
+
+/** Compresses the files that a backup has finished writing, and runs the user's upload command once for each. Confined to one thread. */
+public final class ClosedFileUploader {
+    /* A log in the folder lists the uploaded files, so a restart neither repeats nor skips one. Data files go first, then their indexes and
+     * the moment files (the recorded restore points), and the header last. So the uploaded copy never lists a closed file long before it
+     * has it. */
+
+    private static final String UPLOAD_LOG_FILE = ".handed";
+    private static final Duration COMMAND_TIMEOUT = Duration.ofHours(6);
+
+    /** Called repeatedly while an upload runs for longer than the allowed lag. It may delete files and rewrite the header. */
+    public interface SlowUploadListener {
+        void onSlowUpload(String warning) throws IOException;
+    }
+
+    private final Path folder;
+    private boolean wasDelayed;
+    private final boolean compresses;
+    private final List<String> command;
+    private final Clock clock;
+    private final SlowUploadListener slowUploadListener;
+    private final Set<String> uploadedEntries = new HashSet<>();
+    private final Set<String> currentEntries = new HashSet<>();
+    private UploadStatus status;
+
+    /**
+     * @param command the program and its leading arguments; empty to disable uploads
+     * @param maxLag how far the uploaded copy may be behind
+     */
+    public ClosedFileUploader(
+            Path folder,
+            boolean compresses,
+            List<String> command,
+            Duration maxLag,
+            Clock clock,
+            SlowUploadListener slowUploadListener)
+            throws IOException {
+        this.folder = folder;
+        this.compresses = compresses;
+        this.command = command;
+        this.clock = clock;
+        this.slowUploadListener = slowUploadListener;
+        String commandChecksum = ChecksummedText.checksum(String.join("\0", command));
+        UploadStatus previous = UploadStatus.read(folder).orElse(null);
+        boolean isSameCommand = previous != null && previous.commandChecksum().equals(commandChecksum);
+        this.status = previous != null && isSameCommand
+                ? new UploadStatus(
+                        commandChecksum,
+                        maxLag,
+                        previous.configuredAt(),
+                        previous.restorableUntil(),
+                        previous.failingSince(),
+                        previous.failure())
+                : new UploadStatus(commandChecksum, maxLag, clock.instant(), null, null, "");
+        // A different command may upload to a new, empty destination.
+        if ((previous == null || isSameCommand) && Files.exists(folder.resolve(UPLOAD_LOG_FILE))) {
+            uploadedEntries.addAll(Files.readAllLines(folder.resolve(UPLOAD_LOG_FILE), StandardCharsets.ISO_8859_1));
+        }
+        if (!command.isEmpty() && !status.equals(previous)) {
+            saveUploadLog();
+            status.write(folder);
+        }
+    }
+
+    /**
+     * Processes the files that were closed since the last call.
+     *
+     * @param firstOpenId moment files with this or a later ID may still grow
+     */
+    public void compressAndUpload(BackupFolder backup, FileId firstOpenId) throws IOException, InterruptedException {
+        List<RunFile> dataFiles = backup.runs().stream()
+                .flatMap(run -> run.completeFiles().stream())
+                .toList();
+        for (RunFile file : dataFiles) {
+            if (compresses && Files.exists(file.uncompressedPath())) {
+                compress(file.uncompressedPath());
+            }
+        }
+        if (command.isEmpty()) {
+            return;
+        }
+        List<MomentFile> closedMomentFiles = backup.metadata().periodicMomentFiles.stream()
+                .filter(file -> file.id().compareTo(firstOpenId) < 0)
+                .toList();
+        try {
+            currentEntries.clear();
+            wasDelayed = false;
+            for (RunFile file : dataFiles) {
+                uploadOnce(file.actualPath());
+            }
+            for (BackupRun run : backup.runs()) {
+                uploadIndex(run.index());
+            }
+            for (MomentFile file : Stream.concat(
+                            closedMomentFiles.stream(), backup.metadata().namedMomentFiles.stream())
+                    .toList()) {
+                uploadOnce(file.path());
+            }
+            // After a slow upload, the header may list files that this call has not seen.
+            if (!wasDelayed || status.restorableUntil() == null) {
+                uploadOnce(folder.resolve(BackupHeader.FILE_NAME));
+            }
+        } catch (IOException e) {
+            if (!Thread.currentThread().isInterrupted()) {
+                updateStatus(status.withFailure(String.valueOf(e.getMessage()), clock.instant()));
+            }
+            throw e;
+        }
+        updateStatus(status.withSuccess(backup.timeline(BackupRun::containsInClosedFiles, closedMomentFiles)
+                .latest()
+                .map(segment -> segment.last().time())
+                .orElse(null)));
+        if (uploadedEntries.retainAll(currentEntries)) {
+            saveUploadLog();
+        }
+    }
+
+    private void updateStatus(UploadStatus next) throws IOException {
+        if (!next.equals(status)) {
+            next.write(folder);
+            status = next;
+        }
+    }
+
+    private void uploadIndex(RunIndex index) throws IOException, InterruptedException {
+        Path copy = index.uploadPath();
+        String version = ChecksummedText.checksum(index.toLines().toString());
+        boolean needsCopy = !copy.equals(index.path()) && !uploadedEntries.contains(logEntry(copy, version));
+        try {
+            if (needsCopy) {
+                ChecksummedText.write(copy, index.toLines());
+            }
+            uploadOnce(copy, version);
+        } finally {
+            if (needsCopy) {
+                Files.deleteIfExists(copy);
+            }
+        }
+        uploadOnce(RunFile.manifestPath(index.runFolder()), version);
+    }
+
+    private String logEntry(Path file, String version) {
+        return folder.relativize(file) + " " + version;
+    }
+
+    private static void compress(Path uncompressed) throws IOException {
+        Path tempFile = PrivateFiles.tempPath(DataFile.compressedPath(uncompressed));
+        try {
+            try (FileChannel channel = PrivateFiles.create(tempFile);
+                    GZIPOutputStream out = new GZIPOutputStream(Channels.newOutputStream(channel), 1 << 16) {
+                        {
+                            def.setLevel(Deflater.BEST_SPEED);
+                        }
+                    }) {
+                Files.copy(uncompressed, out);
+                out.finish();
+                channel.force(true);
+            }
+            PrivateFiles.rename(tempFile, DataFile.compressedPath(uncompressed));
+            Files.delete(uncompressed);
+        } finally {
+            Files.deleteIfExists(tempFile);
+        }
+    }
+
+    private void uploadOnce(Path file) throws IOException, InterruptedException {
+        uploadOnce(
+                file, Files.size(file) + " " + Files.getLastModifiedTime(file).toMillis());
+    }
+
+    private void uploadOnce(Path file, String version) throws IOException, InterruptedException {
+        String entry = logEntry(file, version);
+        currentEntries.add(entry);
+        if (!uploadedEntries.contains(entry) && Files.exists(file)) {
+            runUploadCommand(folder.relativize(file).toString());
+            uploadedEntries.add(entry);
+            Files.writeString(
+                    folder.resolve(UPLOAD_LOG_FILE),
+                    "\n" + entry,
+                    StandardOpenOption.CREATE,
+                    StandardOpenOption.APPEND);
+        }
+    }
+
+    private void saveUploadLog() throws IOException {
+        PrivateFiles.replaceAtomically(folder.resolve(UPLOAD_LOG_FILE), String.join("\n", uploadedEntries));
+    }
+
+    private void runUploadCommand(String name) throws IOException, InterruptedException {
+        List<String> args = new ArrayList<>(command);
+        args.add(name);
+        Process process = new ProcessBuilder(args)
+                .directory(folder.toFile())
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
+                .start();
+        try {
+            process.getOutputStream().close();
+            Duration waited = Duration.ZERO;
+            Duration warningInterval = Collections.min(List.of(status.maxLag(), Duration.ofMinutes(10)));
+            while (waited.compareTo(COMMAND_TIMEOUT) < 0
+                    && !process.waitFor(warningInterval.toMillis(), TimeUnit.MILLISECONDS)) {
+                waited = waited.plus(warningInterval);
+                wasDelayed = true;
+                slowUploadListener.onSlowUpload(command.get(0) + " " + name + " has run for " + waited.toSeconds()
+                        + " s, and other files wait for it. It is stopped after six hours");
+            }
+            boolean ended = !process.isAlive();
+            if (!ended || process.exitValue() != 0) {
+                throw new IOException(command.get(0) + " " + name
+                        + (ended ? " ended with exit code " + process.exitValue() : " did not end within six hours"));
+            }
+        } finally {
+            process.descendants().forEach(ProcessHandle::destroy);
+            process.destroy();
+        }
+    }
+}

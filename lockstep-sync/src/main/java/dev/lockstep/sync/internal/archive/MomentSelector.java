@@ -1,0 +1,472 @@
+package dev.lockstep.sync.internal.archive;
+
+import dev.lockstep.sync.LossCandidate;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.topology.SlotRange;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Selects the moment (recorded point in time) of a backup to restore: the latest, or by time or name. Each method throws
+ * {@link OperatorNeededException} if the backup lacks the moment; the message names the nearest ones. Immutable.
+ *
+ * <p>A run is a shard's snapshot and the writes after it. A segment is a sequence of restorable moments that need the same runs.
+ */
+public final class MomentSelector {
+    private static final String SALVAGE_HINT = ". As a last resort, --salvage restores each shard as far as it goes";
+
+    private final BackupFolder backup;
+    private final Timeline timeline;
+    private final boolean allowsSalvage;
+
+    /** A restorable moment and its segment. */
+    private record Match(Timeline.Segment segment, RecordedMoment moment) {}
+
+    /** The backup lacks the moment, and a salvage may stand in for it. */
+    private static final class MomentMissingException extends Exception {
+        private static final long serialVersionUID = 1;
+
+        MomentMissingException(String message) {
+            super(message);
+        }
+    }
+
+    private interface Search {
+        RestorePoint run() throws IOException, MomentMissingException;
+    }
+
+    /** @param allowsSalvage whether to fall back to restoring each shard as far as its data goes */
+    public MomentSelector(BackupFolder backup, boolean allowsSalvage) {
+        this.backup = backup;
+        this.timeline = backup.timeline();
+        this.allowsSalvage = allowsSalvage;
+    }
+
+    /**
+     * Runs one of the selection methods. With salvage, it verifies the checksums of the chosen files, and selects again without those that
+     * fail.
+     */
+    public RestorePoint select(Function<MomentSelector, RestorePoint> choice) {
+        RestorePoint point = choice.apply(this);
+        List<Path> damagedFiles = new ArrayList<>();
+        for (RestorePoint.Shard shard : allowsSalvage ? point.shards() : List.<RestorePoint.Shard>of()) {
+            shard.files().parts().stream()
+                    .filter(part ->
+                            !backup.metadata().damagedFiles.contains(part.path()) && RunFile.failsChecksum(part))
+                    .forEach(part -> damagedFiles.add(part.path()));
+        }
+        return damagedFiles.isEmpty()
+                ? point
+                : new MomentSelector(backup.withDamaged(damagedFiles), true).select(choice);
+    }
+
+    /** The latest moment. It is refused if damage may hide a later one. */
+    public RestorePoint latest() {
+        return latest(true);
+    }
+
+    /** As {@link #latest}, for a caller that reports all damage itself, and needs no warning of it. */
+    public RestorePoint latestForCheck() {
+        return latest(false);
+    }
+
+    private RestorePoint latest(boolean warnsOfDamage) {
+        return searchOrSalvage(Instant.MAX, () -> {
+            Timeline.Segment last = timeline.latest()
+                    .orElseThrow(() -> missingMoment(
+                            backup.damage().isEmpty() ? "has no moment yet" : "has no sound moment", null, List.of()));
+            Instant time = last.last().time();
+            if (mayDamageHideLaterMoment(last)) {
+                throw new MomentMissingException(errorPrefix("may have lost its latest moments")
+                        + "The latest that it can restore is " + time + ": choose that with --until" + salvageHint());
+            }
+            List<String> warnings = new ArrayList<>();
+            Instant lastActivity = lastActivityTime(last);
+            if (lastActivity.isAfter(time.plus(MomentLimits.READER_GAP_THRESHOLD))) {
+                if (allowsSalvage) {
+                    throw new MomentMissingException("");
+                }
+                warnings.add("The backup ran until " + lastActivity + ", but its latest sound moment is " + time
+                        + ". --salvage restores each shard as far as it goes");
+            }
+            if (backup.metadata().wasCopiedWhileRunning) {
+                warnings.add("This folder was copied while its backup ran. The copy reaches up to " + time);
+            }
+            if (warnsOfDamage && !backup.damage().isEmpty()) {
+                warnings.add("The backup has damage that this moment does not need: "
+                        + backup.damage().get(0));
+            }
+            keyLossWarning(last.last()).ifPresent(warnings::add);
+            return toRestorePoint(new Match(last, last.last()), warnings);
+        });
+    }
+
+    /** When the backup last recorded a moment or a write. */
+    private Instant lastActivityTime(Timeline.Segment last) {
+        return Stream.concat(
+                        Stream.of(backup.lastMomentTime()),
+                        backup.runs().stream()
+                                .filter(run ->
+                                        last.runs().contains(run) || mayHaveLaterWrites(run.shard(), run.id(), last))
+                                .filter(run -> !run.index().isFormat1())
+                                .map(BackupRun::writtenAt)
+                                .filter(time -> time.isAfter(last.last().time().plus(MomentLimits.MAX_WRITE_DELAY))))
+                .max(Comparator.naturalOrder())
+                .orElseThrow();
+    }
+
+    private boolean mayDamageHideLaterMoment(Timeline.Segment last) throws IOException {
+        if (backup.damage().isEmpty()) {
+            return false;
+        }
+        Timeline.Segment latestIfUndamaged = backup.timeline(
+                        BackupRun::containsIgnoringDamage, backup.metadata().periodicMomentFiles)
+                .latest()
+                .orElse(last);
+        if (backup.header().damage() != null || !latestIfUndamaged.last().equals(last.last())) {
+            return true;
+        }
+        MomentFile file = timeline.lastPeriodic().orElse(last).file();
+        for (BackupMetadataReader.DamagedPath damage : backup.metadata().damage) {
+            Path relativePath = backup.folder().relativize(damage.path());
+            String topFolder = relativePath.getName(0).toString();
+            String name = String.valueOf(relativePath.getFileName());
+            FileId shard = FileId.parse(topFolder, BackupRun.SHARD_PREFIX);
+            FileId id = FileId.parse(name, shard == null ? "" : BackupRun.RUN_PREFIX);
+            boolean hides;
+            if (shard != null && id != null) {
+                hides = backup.lastMomentTime().isAfter(last.last().time())
+                        && mayHaveLaterWrites((int) shard.number(), id, last);
+            } else {
+                hides = topFolder.equals(MomentFile.PERIODIC_FOLDER) && (id == null || id.compareTo(file.id()) >= 0);
+            }
+            if (hides) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether a run may contain writes that came after a segment. */
+    private static boolean mayHaveLaterWrites(int shard, FileId runId, Timeline.Segment segment) {
+        boolean hasShard = segment.runs().stream().anyMatch(required -> required.shard() == shard);
+        return segment.runs().stream()
+                .anyMatch(required -> (!hasShard || required.shard() == shard) && runId.compareTo(required.id()) >= 0);
+    }
+
+    /** A warning if an earlier moment has far more keys: after a loss, or after an empty server has replaced the source. */
+    private Optional<String> keyLossWarning(RecordedMoment latest) {
+        Predicate<Timeline.Segment> hasFarMoreKeys = segment -> latest.keyCount() >= 0
+                && segment.last().keyCount()
+                        > (latest.keyCount() == 0 && !segment.file().name().isEmpty()
+                                ? 0
+                                : 2 * latest.keyCount() + RecordedIncident.SMALL_KEY_COUNT);
+        Optional<Timeline.Segment> pinned =
+                Retention.pinned(timeline).stream().filter(hasFarMoreKeys).findFirst();
+        return Stream.concat(pinned.stream(), timeline.periodicSegments().stream())
+                .filter(hasFarMoreKeys)
+                .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
+                .map(segment -> "The latest moment has only " + RecordedIncident.formatCount(latest.keyCount())
+                        + " keys, and the moment "
+                        + (segment.file().name().isEmpty()
+                                ? segment.last().time()
+                                : segment.file().name()) + " has "
+                        + RecordedIncident.formatCount(segment.last().keyCount())
+                        + ". --list shows all, and --until chooses one");
+    }
+
+    /**
+     * The latest moment that is not after a time. A time in a gap, before the first moment or after the last one is refused, and so
+     * is a second whose moment came too late. {@link MomentLimits} explains both.
+     *
+     * @param occurrence which one is meant if the time came several times, from 1; 0 to refuse such a time
+     */
+    public RestorePoint at(Instant time, int occurrence) {
+        return searchOrSalvage(time, () -> {
+            List<Match> matches = new ArrayList<>();
+            List<Instant> nearbyTimes = new ArrayList<>();
+            for (Timeline.Segment covering : segmentsAt(time)) {
+                List<RecordedMoment> moments = covering.readMoments();
+                moments.forEach(moment -> nearbyTimes.add(moment.time()));
+                if (moments.isEmpty()
+                        || (time.isAfter(nearbyTimes.get(nearbyTimes.size() - 1))
+                                && moments.get(moments.size() - 1)
+                                        .time()
+                                        .isBefore(covering.last().time()))) {
+                    throw missingMoment(
+                            "has no moment at " + time + ". "
+                                    + covering.file().readAll().damage(),
+                            time,
+                            nearbyTimes);
+                }
+                moments.stream()
+                        .filter(moment -> !moment.time().isAfter(time))
+                        .reduce((earlier, later) -> later)
+                        .ifPresent(moment -> matches.add(new Match(covering, moment)));
+            }
+            if (matches.size() < 2) {
+                Instant since = matches.isEmpty() ? time : matches.get(0).moment.time();
+                timeline.exactSegments()
+                        .filter(segment -> !segment.last().time().isBefore(since)
+                                && !segment.last().time().isAfter(time))
+                        .forEach(segment -> {
+                            matches.clear();
+                            matches.add(new Match(segment, segment.last()));
+                        });
+            }
+            if (matches.isEmpty()) {
+                throw missingMoment("has no moment at " + time + describeGapAt(time), time, nearbyTimes);
+            }
+            Match chosen = selectOccurrence(matches, time.toString(), occurrence);
+            if (chosen.moment
+                    .time()
+                    .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(MomentLimits.MAX_LEAD))) {
+                throw missingMoment(
+                        "has no moment at " + time + ", because the moment of that second came too late",
+                        time,
+                        nearbyTimes);
+            }
+            return toRestorePoint(chosen, List.of());
+        });
+    }
+
+    private String describeGapAt(Instant time) {
+        return backup.gaps().stream()
+                .filter(gap -> gap.from().isBefore(time) && gap.to().isAfter(time))
+                .map(gap -> ", which is in a gap: " + gap.why())
+                .findFirst()
+                .orElse("");
+    }
+
+    /** The segments that contain a time, including the interval up to a next segment that follows without a gap. */
+    private List<Timeline.Segment> segmentsAt(Instant time) {
+        List<Timeline.Segment> segments = timeline.periodicSegments();
+        List<Timeline.Segment> result = new ArrayList<>();
+        for (int i = 0; i < segments.size(); i++) {
+            Timeline.Segment next = i + 1 < segments.size() ? segments.get(i + 1) : null;
+            boolean extendsToNext = next != null
+                    && next.gapReason() == null
+                    && time.isBefore(next.first().time());
+            if (!time.isBefore(segments.get(i).first().time())
+                    && (extendsToNext || !time.isAfter(segments.get(i).last().time()))) {
+                result.add(segments.get(i));
+            }
+        }
+        return result;
+    }
+
+    /**
+     * The moment that has this name.
+     *
+     * @param occurrence as for {@link #at}
+     */
+    public RestorePoint named(String name, int occurrence) {
+        if (name.matches("[^#]+#[1-9]\\d{0,5}")) { // as Timeline.uniqueName gives it
+            int separator = name.indexOf('#');
+            return named(name.substring(0, separator), Integer.parseInt(name.substring(separator + 1)));
+        }
+        List<Match> matches = timeline.namedSegments().stream()
+                .filter(segment -> segment.file().name().equals(name))
+                .map(segment -> new Match(segment, segment.last()))
+                .toList();
+        Optional<Instant> recordedTime = backup.metadata().namedMomentFiles.stream()
+                .filter(file -> file.name().equals(name))
+                .map(file -> file.first().time())
+                .findFirst();
+        if (recordedTime.isEmpty()) {
+            List<String> names = backup.namedMoments().stream()
+                    .map(BackupFolder.NamedMoment::name)
+                    .toList();
+            throw new OperatorNeededException(errorPrefix("has no moment with the name '" + name + "'")
+                    + (names.isEmpty()
+                            ? "It has no named moments; give a time"
+                            : "Give a time, or a name such as "
+                                    + String.join(", ", names.subList(Math.max(0, names.size() - 5), names.size()))));
+        }
+        return searchOrSalvage(recordedTime.get(), () -> {
+            if (matches.isEmpty()) {
+                throw missingMoment(
+                        "lacks the writes of a shard up to the moment '" + name + "', " + recordedTime.get(),
+                        recordedTime.get(),
+                        List.of());
+            }
+            boolean areLosses =
+                    matches.stream().allMatch(match -> match.segment.file().incident() != null);
+            Match chosen = selectOccurrence(matches, name, areLosses ? Math.max(1, occurrence) : occurrence);
+            return toRestorePoint(chosen, alternativeWarnings(chosen.segment));
+        });
+    }
+
+    /** Warnings if another moment may be nearer to the start of the loss. */
+    private List<String> alternativeWarnings(Timeline.Segment chosen) throws IOException {
+        RecordedIncident incident = chosen.file().incident();
+        if (incident == null) {
+            return List.of();
+        }
+        List<String> warnings = new ArrayList<>();
+        if (incident.candidate() == LossCandidate.PEAK) {
+            warnings.add(
+                    "An earlier release has named this moment at the last peak of the key count, so a later moment may be better. The loss was seen at "
+                            + incident.time()
+                            + backup.findLastMoment(
+                                            (moment, runs) -> moment.time().isBefore(incident.time()))
+                                    .filter(moment ->
+                                            moment.time().isAfter(chosen.last().time()))
+                                    .map(moment -> ". The last moment before that has "
+                                            + RecordedIncident.formatCount(moment.keyCount()) + " keys: --until "
+                                            + moment.time())
+                                    .orElse(", and the backup has no moment in between"));
+        } else if (incident.candidate() != LossCandidate.LAST) {
+            warnings.add("It is not known when this loss began. This moment is the " + incident.candidateLabel()
+                    + " candidate, with "
+                    + RecordedIncident.formatCount(chosen.last().keyCount())
+                    + " keys. If you know the time, give it to --until");
+        }
+        for (Timeline.Segment other : timeline.namedSegments()) {
+            if (!other.equals(chosen)
+                    && (incident.isSameLoss(other.file().incident())
+                            || other.file().name().equals(chosen.file().name()))) {
+                warnings.add("Another candidate for this loss is '" + timeline.uniqueName(other) + "', "
+                        + other.last().time() + ", with "
+                        + RecordedIncident.formatCount(other.last().keyCount()) + " keys");
+            }
+        }
+        return warnings;
+    }
+
+    /** A time or a name may occur twice: a clock may have been set back, or a copy may have the files of two backups. */
+    private Match selectOccurrence(List<Match> matches, String requested, int occurrence) {
+        boolean haveSamePositions = matches.stream()
+                        .map(match -> match.moment.positions())
+                        .distinct()
+                        .count()
+                == 1;
+        if (occurrence > matches.size() || (occurrence == 0 && !haveSamePositions)) {
+            throw new OperatorNeededException(errorPrefix(
+                            "has " + requested + (matches.size() == 1 ? " once" : " " + matches.size() + " times"))
+                    + "In the order in which they were taken, choose "
+                    + IntStream.range(0, matches.size())
+                            .mapToObj(i -> "'" + requested + "#" + (i + 1) + "'"
+                                    + (matches.get(i).moment.keyCount() < 0
+                                            ? ""
+                                            : " with "
+                                                    + RecordedIncident.formatCount(matches.get(i)
+                                                            .moment
+                                                            .keyCount()) + " keys"))
+                            .collect(Collectors.joining(", or ")));
+        }
+        return matches.get(Math.max(0, occurrence - 1));
+    }
+
+    private RestorePoint searchOrSalvage(Instant salvageUntil, Search search) {
+        try {
+            try {
+                return search.run();
+            } catch (MomentMissingException e) {
+                RestorePoint salvaged = allowsSalvage ? Salvage.findRestorePoint(backup, salvageUntil) : null;
+                if (salvaged == null) {
+                    throw new OperatorNeededException(String.valueOf(e.getMessage()), e);
+                }
+                return salvaged;
+            }
+        } catch (IOException e) {
+            throw BackupFolder.unreadable(backup.folder(), e);
+        }
+    }
+
+    private RestorePoint toRestorePoint(Match match, List<String> initialWarnings)
+            throws IOException, MomentMissingException {
+        MomentFile file = match.segment.file();
+        Instant time = match.moment.time();
+        MomentFile.Content content = file.readAll();
+        RecordedMoment moment = content.moments().stream()
+                .filter(candidate -> candidate.time().equals(time))
+                .findFirst()
+                .orElseThrow(() -> new MomentMissingException(errorPrefix("cannot restore its moment " + time)
+                        + content.damage() + ". Choose an earlier time" + salvageHint()));
+        Map<Path, String> damage = new LinkedHashMap<>();
+        List<RestorePoint.Shard> shards = new ArrayList<>();
+        BitSet uncoveredSlots = SlotSets.all();
+        for (BackupRun run : match.segment.runs()) {
+            RecordedMoment.ShardState shard = moment.shards().get(shards.size());
+            shards.add(RestorePoint.Shard.of(
+                    run,
+                    run.filesUpTo(shard.position().offset(), (path, text) -> damage.put(path, text)),
+                    shard.slots()));
+            uncoveredSlots.andNot(shard.slots().all());
+        }
+        if (!damage.isEmpty()) {
+            throw new MomentMissingException(errorPrefix("cannot restore its moment " + time)
+                    + String.join(". ", damage.values()) + ". " + damageAdvice(backup, damage.keySet(), time));
+        }
+        List<String> warnings = new ArrayList<>(initialWarnings);
+        if (!uncoveredSlots.isEmpty()) {
+            warnings.add("No shard of this moment has the slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
+                    + ". Unless the source lacked them too, " + file.path() + " is damaged");
+        }
+        boolean isNamed = !file.name().isEmpty();
+        return new RestorePoint(
+                time, isNamed && file.incident() == null, isNamed ? file.name() : null, shards, warnings, List.of());
+    }
+
+    /** What to do about a moment whose files have turned out to be damaged. */
+    public static String damageAdvice(BackupFolder backup, Collection<Path> damagedFiles, Instant moment) {
+        Instant other = backup.withDamaged(damagedFiles).latestUpTo(moment).orElse(null);
+        if (moment.equals(other)) {
+            return "An older snapshot has this moment too: add --salvage to use that";
+        }
+        return "Take another copy of the files"
+                + (other == null ? "" : ", or choose an earlier moment: the latest that does without them is " + other)
+                + SALVAGE_HINT;
+    }
+
+    private String errorPrefix(String problem) {
+        StringBuilder text = new StringBuilder("The backup in " + backup.folder() + " " + problem + ". ");
+        backup.damage().stream().limit(3).forEach(line -> text.append(line).append(". "));
+        return text.toString();
+    }
+
+    private String salvageHint() {
+        return allowsSalvage
+                        || (backup.runs().isEmpty()
+                                && backup.metadata().unindexedRuns.isEmpty())
+                ? ""
+                : SALVAGE_HINT;
+    }
+
+    /** @param nearbyTimes times of moments inside segments; the timeline knows only each segment's first and last */
+    private MomentMissingException missingMoment(String problem, @Nullable Instant time, List<Instant> nearbyTimes) {
+        TreeSet<Instant> usable = new TreeSet<>(nearbyTimes);
+        timeline.selectableByTime()
+                .forEach(segment -> usable.addAll(
+                        List.of(segment.first().time(), segment.last().time())));
+        if (time == null || usable.isEmpty()) {
+            return new MomentMissingException(
+                    errorPrefix(problem) + "Expected a snapshot of every shard, and a moment after it" + salvageHint());
+        }
+        String nearest = Stream.concat(
+                        Stream.ofNullable(usable.floor(time)).map(before -> "the nearest before it is " + before),
+                        Stream.ofNullable(usable.ceiling(time)).map(after -> "the nearest after it is " + after))
+                .collect(Collectors.joining(", "));
+        return new MomentMissingException(errorPrefix(problem) + "Choose another time: " + nearest
+                + (backup.damage().isEmpty() ? "" : salvageHint()));
+    }
+}

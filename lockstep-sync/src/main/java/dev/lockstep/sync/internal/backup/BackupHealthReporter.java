@@ -1,0 +1,61 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.BackupState;
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.MomentLimits;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reports when a running backup becomes healthy, meaning that it has a recent restorable point in time, and warns of stalls, damage and
+ * gaps. Confined to one thread.
+ */
+final class BackupHealthReporter {
+
+    private final Consumer<String> events;
+    private final Consumer<String> warnings;
+    private final Set<String> reportedDamage = new HashSet<>();
+    private Instant gapsReportedUntil;
+    private boolean wasHealthy;
+
+    BackupHealthReporter(Consumer<String> events, Consumer<String> warnings, Instant startedAt) {
+        this.events = events;
+        this.warnings = warnings;
+        this.gapsReportedUntil = startedAt;
+    }
+
+    /**
+     * @param latestRestorable the latest restorable time recorded by this process; null if there is none yet
+     * @param snapshotPendingAt when a snapshot was last awaited; nothing is expected to be restorable before that
+     */
+    void update(BackupFolder backup, @Nullable Instant latestRestorable, Instant snapshotPendingAt, Instant now) {
+        boolean isHealthy = latestRestorable != null
+                && latestRestorable.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
+        if (isHealthy && !wasHealthy) {
+            events.accept("The backup is sound up to " + latestRestorable + ", and follows the source");
+        } else if (!isHealthy
+                && (latestRestorable != null
+                        || snapshotPendingAt.plus(MomentLimits.MAX_WRITE_DELAY).isBefore(now))) {
+            warnings.accept("The backup has had no sound moment since "
+                    + (latestRestorable != null ? latestRestorable : "its start"));
+        }
+        wasHealthy = isHealthy;
+        for (String damage : backup.damage()) {
+            if (reportedDamage.add(damage)) {
+                warnings.accept(damage + ". The moments that need it cannot be restored");
+            }
+        }
+        for (BackupState.Gap gap : backup.gaps()) {
+            if (latestRestorable != null
+                    && gap.to().isAfter(gapsReportedUntil)
+                    && !gap.to().isAfter(latestRestorable)) {
+                gapsReportedUntil = gap.to();
+                warnings.accept(
+                        "The backup has a gap from " + gap.from() + " to " + gap.to() + ", because " + gap.why());
+            }
+        }
+    }
+}

@@ -1,0 +1,121 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.ClosedFileUploader;
+import dev.lockstep.sync.internal.archive.FileId;
+import dev.lockstep.sync.internal.archive.MomentLog;
+import dev.lockstep.sync.internal.archive.Retention;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Maintains a backup folder: updates the header's file list, compresses and uploads closed files, and deletes expired moments (restore
+ * points) and runs (snapshots with their later writes). One thread at a time may use it.
+ */
+final class FolderMaintenance {
+    private static final Duration CLOCK_SKEW_WARNING_THRESHOLD = Duration.ofMinutes(5);
+
+    private final ShardRecorder.Context context;
+    private final MomentLog momentLog;
+    private final boolean deletesExpired;
+    private volatile Set<Path> activeRuns = Set.of();
+    private volatile boolean mayDelete;
+    private volatile @Nullable Duration clockAhead;
+    private @Nullable BackupFolder lastRead;
+
+    FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired) {
+        this.context = context;
+        this.momentLog = momentLog;
+        this.deletesExpired = deletesExpired;
+    }
+
+    /** Says which runs must not be deleted. Any thread may call this.
+     *
+     * @param runs those that are being written
+     * @param protectAll whether to delete nothing, because a loss of keys may still be unnoticed
+     */
+    void protectRuns(Set<Path> runs, boolean protectAll) {
+        activeRuns = runs;
+        mayDelete = !protectAll;
+    }
+
+    /**
+     * Sets how far this machine's clock is ahead of the source's. A moment expires only when both clocks agree, and none before the first
+     * call. Any thread may call this.
+     */
+    void setClockSkew(Duration skew) {
+        clockAhead = skew.isNegative() ? Duration.ZERO : skew;
+        if (skew.abs().compareTo(CLOCK_SKEW_WARNING_THRESHOLD) > 0) {
+            context.warnings()
+                    .accept(
+                            "The clock of this machine is "
+                                    + skew.abs().plusSeconds(30).toMinutes() + " minutes "
+                                    + (skew.isNegative() ? "behind" : "ahead of")
+                                    + " the source's. Moments get this machine's time, and expire by the earlier clock. Correct the wrong one");
+        }
+    }
+
+    /** Moments before this time expire. */
+    private Instant retentionCutoff() {
+        Duration ahead = clockAhead;
+        return deletesExpired && ahead != null
+                ? context.clock().instant().minus(ahead).minus(context.archive().retention())
+                : Instant.EPOCH;
+    }
+
+    /** Uploads files before it deletes any. If the upload fails, it still deletes, or the disk would fill up. */
+    void runOnce(ClosedFileUploader uploader) throws IOException, InterruptedException {
+        Pass pass = new Pass();
+        try {
+            pass.updateHeader();
+            uploader.compressAndUpload(pass.backup, pass.firstOpenId);
+        } catch (IOException e) {
+            pass.deleteExpired(false);
+            throw e;
+        }
+        pass.deleteExpired(true);
+    }
+
+    /** Warns of a slow upload and deletes expired files, so that a hanging command does not fill the disk. */
+    void onSlowUpload(String warning) throws IOException {
+        context.warnings().accept(warning);
+        Pass pass = new Pass();
+        pass.updateHeader();
+        pass.deleteExpired(false);
+    }
+
+    /** One pass over the folder. The folder is read last, so that no other field is newer than that view. */
+    private final class Pass {
+        private final Instant cutoff = retentionCutoff();
+        private final FileId firstOpenId = momentLog.firstOpenFileId();
+        private final Set<Path> protectedRuns = activeRuns;
+        private final boolean wasAllowedToDelete = mayDelete;
+        private final BackupFolder backup = context.archive().read();
+
+        Pass() {
+            lastRead = backup;
+        }
+
+        void updateHeader() throws IOException {
+            Retention.updateHeader(context.archive(), backup, cutoff, firstOpenId);
+        }
+
+        void deleteExpired(boolean isUploaded) throws IOException {
+            if (!wasAllowedToDelete || lastRead != backup) { // a later pass, during a slow upload, has decided already
+                return;
+            }
+            for (Path run : Retention.deleteExpired(backup, cutoff, protectedRuns)) {
+                String text = "No kept moment needs " + run + ", so it was deleted";
+                if (isUploaded) {
+                    context.events().accept(text);
+                } else {
+                    context.warnings().accept(text + ", perhaps before all its files were handed on");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,412 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.internal.archive.BackupArchive;
+import dev.lockstep.sync.internal.archive.RunWriter;
+import dev.lockstep.sync.internal.command.CanonicalForm;
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.failure.StreamStopsException;
+import dev.lockstep.sync.internal.key.Staging;
+import dev.lockstep.sync.internal.rdb.RdbSplitter;
+import dev.lockstep.sync.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.source.PsyncSource;
+import dev.lockstep.sync.internal.source.SourceListener;
+import dev.lockstep.sync.internal.source.SourceState;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.spool.SpoolLimits;
+import dev.lockstep.sync.internal.spool.StreamStart;
+import dev.lockstep.topology.Position;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Backs up one shard over one PSYNC connection. The connection fills a spool (disk buffer), from which the recorder writes a <em>run</em>:
+ * a snapshot followed by increments (AOF files). It starts a new run whenever partial resynchronization is impossible. It has its own
+ * thread, and retries after every failure.
+ */
+final class ShardRecorder {
+
+    private static final Duration COMMIT_INTERVAL = Duration.ofMillis(500);
+    private static final long POLL_MILLIS = 50;
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
+    private static final Duration MAX_SNAPSHOT_BACKOFF = Duration.ofMinutes(10);
+    private static final Duration MAX_BACKOFF_DURING_MIGRATION = Duration.ofMinutes(1);
+    /** The disk is the only limit. */
+    private static final SpoolLimits SPOOL_LIMITS = new SpoolLimits(1L << 50, 16 << 20);
+
+    /**
+     * What all recorders of a backup share.
+     *
+     * @param snapshotInterval the age at which a new snapshot is due
+     * @param events receives a line for each new run
+     * @param warnings receives a line for each failure
+     */
+    record Context(
+            BackupArchive archive,
+            Duration snapshotInterval,
+            Clock clock,
+            IncidentTracker incidents,
+            RenamedCommandResolver commandResolver,
+            Consumer<String> events,
+            Consumer<String> warnings) {}
+
+    private final Context context;
+    private final int shard;
+    private final BiFunction<Spool, SourceListener, PsyncSource> sourceFactory;
+    private final Thread thread = new Thread(this::runLoop, "lockstep-recorder");
+    private volatile @Nullable Path runFolder;
+    private volatile boolean resuming;
+    private volatile boolean stopped;
+    private volatile boolean snapshotDue;
+    private volatile boolean streaming;
+    private volatile boolean hasUnknownCommand;
+    private final AtomicBoolean closeRequested = new AtomicBoolean();
+    private volatile long snapshotOffset = -1;
+    private volatile long endOffset = -1;
+    /** False while the thread writes an increment, which an interrupt would close. Guarded by this. */
+    private boolean interruptible = true;
+
+    private Duration snapshotBackoff = RETRY_DELAY;
+
+    /** @param runFolder the run to resume; null to start with a snapshot */
+    ShardRecorder(
+            Context context,
+            int shard,
+            @Nullable Path runFolder,
+            BiFunction<Spool, SourceListener, PsyncSource> sourceFactory) {
+        this.context = context;
+        this.shard = shard;
+        this.runFolder = runFolder;
+        this.resuming = runFolder != null;
+        this.sourceFactory = sourceFactory;
+        thread.setDaemon(true);
+    }
+
+    ShardRecorder start() {
+        thread.start();
+        return this;
+    }
+
+    /** The run being written; null until the first snapshot is complete. */
+    @Nullable
+    Path runFolder() {
+        return runFolder;
+    }
+
+    /** Whether a new run should be started. False while connecting, since the source may send a new snapshot anyway. */
+    boolean isSnapshotDue() {
+        return snapshotDue && streaming;
+    }
+
+    /** Whether its run has a command that no other server may know. */
+    boolean hasUnknownCommand() {
+        return hasUnknownCommand;
+    }
+
+    /** Makes the recorder close its current increment within a second. */
+    void requestRotation() {
+        closeRequested.set(true);
+    }
+
+    /** Whether it has written to its run, and found that no new one is due. */
+    boolean hasCurrentSnapshot() {
+        return endOffset >= 0 && !snapshotDue;
+    }
+
+    /** Whether its first attempt to continue a run may still replace that run's index. */
+    boolean isResuming() {
+        return resuming;
+    }
+
+    /** Whether an error has ended its thread. */
+    boolean hasDied() {
+        return !stopped && !thread.isAlive();
+    }
+
+    /** Whether a later recorder has a run, and this one has either reached that run's snapshot or has stalled. */
+    boolean isReplacedBy(ShardRecorder successor) {
+        return successor.runFolder != null
+                && (endOffset >= successor.snapshotOffset
+                        || successor.endOffset - successor.snapshotOffset > 1L << 30
+                        || runFolder == null
+                        || successor.snapshotDue);
+    }
+
+    private void runLoop() {
+        try {
+            while (!stopped) {
+                try {
+                    connectAndRecord();
+                } catch (OutOfMemoryError e) {
+                    // The same command would be sent again. A snapshot skips past it, and its values need not fit into
+                    // the heap.
+                    runFolder = null;
+                    resuming = false;
+                    warn("takes a new snapshot, because a command does not fit into the heap. Raise -Xmx");
+                    Thread.sleep(snapshotBackoff.toMillis());
+                } catch (IOException | RetryLaterException | RuntimeException e) {
+                    resuming = false; // on a full disk it can resume only after old runs are deleted
+                    if (!stopped) {
+                        warn(
+                                e instanceof IOException
+                                        ? "cannot be written: " + e.getMessage()
+                                        : "is held up: " + e.getMessage());
+                        // Each snapshot costs the source a fork, so a disk that stays full must not ask for many.
+                        Thread.sleep((runFolder == null ? snapshotBackoff : RETRY_DELAY).toMillis());
+                    }
+                }
+            }
+        } catch (InterruptedException e) {
+            // it was stopped
+        }
+    }
+
+    private void warn(String problem) {
+        context.warnings.accept("The backup of shard-" + shard + " " + problem);
+    }
+
+    private void connectAndRecord() throws IOException, RetryLaterException, InterruptedException {
+        Path folder = context.archive.createSpoolFolder();
+        SourceListener listener = new SourceListener() {
+            @Override
+            public void onRefused(String reason) {
+                warn("receives nothing: " + reason);
+            }
+
+            @Override
+            public void onPaused(String reason) {
+                onRefused(reason);
+            }
+        };
+        try (Spool spool = Spool.open(folder, SPOOL_LIMITS);
+                PsyncSource source = sourceFactory.apply(spool, listener)) {
+            Path runToResume = runFolder;
+            if (runToResume == null) {
+                source.start();
+            } else {
+                try (RunWriter writer = RunWriter.resume(runToResume, context.archive.sessionId())) {
+                    resuming = false;
+                    Generation generation = spool.beginStream(writer.endPosition());
+                    source.start();
+                    if (endOffset < 0) { // another process wrote this run. The spool takes the stream meanwhile
+                        requireIntact(writer);
+                    }
+                    recordStream(writer, generation, spool, source);
+                }
+            }
+            while (!stopped) {
+                Generation generation = awaitSnapshot(spool, source);
+                try (RunWriter writer = createRun(generation)) {
+                    recordStream(writer, generation, spool, source);
+                }
+            }
+        } finally {
+            Spool.remove(folder);
+        }
+    }
+
+    private void requireIntact(RunWriter writer) throws IOException {
+        Path damaged = writer.findDamagedFile().orElse(null);
+        if (damaged != null && !stopped) { // an interrupt also fails the read
+            writer.finish(context.clock.instant());
+            runFolder = null;
+            throw new IOException(damaged + " is damaged, so it takes a new snapshot");
+        }
+    }
+
+    private Generation awaitSnapshot(Spool spool, PsyncSource source) throws RetryLaterException, InterruptedException {
+        runFolder = null;
+        snapshotDue = false;
+        hasUnknownCommand = false;
+        snapshotBackoff = Collections.min(List.of(snapshotBackoff.multipliedBy(2), MAX_SNAPSHOT_BACKOFF));
+        while (true) {
+            throwIfStopped(source);
+            Generation generation = spool.current();
+            if (generation != null && generation.snapshot() != null) {
+                return generation;
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+    }
+
+    private static void throwIfStopped(PsyncSource source) throws RetryLaterException {
+        if (source.state() instanceof SourceState.Stopped stop) {
+            throw new RetryLaterException(stop.reason());
+        }
+    }
+
+    private RunWriter createRun(Generation generation) throws IOException, InterruptedException {
+        SnapshotBytes snapshot = Objects.requireNonNull(generation.snapshot());
+        StreamStart origin = generation.origin();
+        Path folder = context.archive.newRunPath(shard, context.clock.instant());
+        RunWriter writer = RunWriter.create(
+                folder,
+                context.archive.sessionId(),
+                snapshot,
+                new StreamStart(
+                        origin.replicationId(),
+                        origin.offset(),
+                        RdbSplitter.factsOf(snapshot).streamDatabase()),
+                context.clock.instant());
+        snapshotOffset = origin.offset();
+        endOffset = snapshotOffset;
+        runFolder = folder;
+        context.events.accept("A new snapshot is in " + folder);
+        return writer;
+    }
+
+    /** Returns when it is stopped, or when the source has begun a new snapshot. */
+    private void recordStream(RunWriter writer, Generation generation, Spool spool, PsyncSource source)
+            throws IOException, RetryLaterException, InterruptedException {
+        setInterruptible(false);
+        try {
+            generation.releaseSnapshot();
+            StreamStart from = writer.endPosition();
+            CommandStream stream =
+                    new CommandStream(generation.stream(), from.offset(), from.database(), Long.MAX_VALUE);
+            Instant startedAt = context.clock.instant();
+            for (boolean more = true; more && !stopped; ) {
+                boolean replaced = spool.current() != generation;
+                more = !appendUntilCommitDue(stream, writer, generation) || !replaced;
+                Instant now = context.clock.instant();
+                writer.commit(now, closeRequested.getAndSet(false));
+                streaming = source.state() instanceof SourceState.Streaming state && state.generation() == generation;
+                snapshotDue = writer.isSnapshotDue(context.snapshotInterval, now);
+                endOffset = writer.endPosition().offset();
+                snapshotBackoff = now.isAfter(startedAt.plusSeconds(60)) ? RETRY_DELAY : snapshotBackoff;
+                generation.release(endOffset);
+                throwIfStopped(source);
+            }
+            writer.finish(context.clock.instant());
+            if (!stopped) { // else the source still writes to it
+                generation.discard("its run has ended");
+            }
+        } catch (SlotsMovedException | StreamStopsException e) {
+            writer.finish(context.clock.instant());
+            runFolder = null;
+            snapshotBackoff = Collections.min(List.of(snapshotBackoff, MAX_BACKOFF_DURING_MIGRATION));
+            throw e;
+        } finally {
+            setInterruptible(true);
+        }
+    }
+
+    /** Returns whether it has reached the end of what has arrived. */
+    private boolean appendUntilCommitDue(CommandStream stream, RunWriter writer, Generation generation)
+            throws IOException, InterruptedException {
+        long startMillis = context.clock.millis();
+        boolean atEnd = false;
+        while (!stopped && Math.abs(context.clock.millis() - startMillis) < COMMIT_INTERVAL.toMillis()) {
+            ReplicationUnit next = stream.next(TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
+            atEnd = next == null;
+            if (next != null) {
+                ReplicationUnit unit = inspect(next, writer);
+                writer.setReplicationId(generation.replicationIdAt(unit.endOffset()));
+                writer.append(unit, i -> storedForm(unit, i, generation));
+            }
+        }
+        String replicationId = generation.replicationId(); // a new primary may have written nothing yet
+        if (generation.endOffset() == writer.endPosition().offset()) {
+            writer.setReplicationId(replicationId);
+        }
+        return atEnd;
+    }
+
+    /** Reports the unit's flushes, and returns it with renamed commands under their standard names. */
+    private ReplicationUnit inspect(ReplicationUnit next, RunWriter writer) throws InterruptedException {
+        ReplicationUnit unit = next;
+        for (int i = 0; i < unit.commandCount(); i++) {
+            ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
+            if (command == null) {
+                RespCommand original = unit.command(i);
+                RespCommand resolved = context.commandResolver.resolve(original, this::onUnknownCommand);
+                if (!resolved.name().equals(original.name())) {
+                    writer.recordRenamedCommand(original.text(0));
+                    unit = unit.withCommand(i, resolved);
+                    command = ReplicatedCommand.of(resolved);
+                }
+            }
+            if (command == ReplicatedCommand.UNLINK
+                    && Staging.kindOf(unit.command(i).bytes(1)) != null) {
+                context.incidents.onStagingKeyDeleted(Instant.ofEpochMilli(context.clock.millis()));
+            } else if (command == ReplicatedCommand.FLUSHALL || command == ReplicatedCommand.FLUSHDB) {
+                StreamStart before = writer.endPosition();
+                context.incidents.onFlush(new IncidentTracker.Flush(
+                        shard,
+                        Objects.requireNonNull(runFolder),
+                        new Position(before.replicationId(), before.offset()),
+                        command.commandName(),
+                        unit.database(i),
+                        Instant.ofEpochMilli(context.clock.millis())));
+            }
+        }
+        return unit;
+    }
+
+    private void onUnknownCommand() {
+        hasUnknownCommand = true;
+        warn("has a command that may be renamed, and that only a server with the same names can restore. It takes a new"
+                + " snapshot. To record such commands under their true names, grant the user +command|info");
+    }
+
+    /** The command as a plain server can load it at any later time; null if it changes no data. */
+    private @Nullable RespCommand storedForm(ReplicationUnit unit, int index, Generation generation) {
+        RespCommand args = unit.command(index);
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command == null) {
+            return args;
+        }
+        return switch (command) {
+            case PUBLISH, SPUBLISH, PING, REPLCONF, OPINFO, CLUSTER_SETSLOT -> null;
+            case TRIMSLOTS, CLUSTER_SYNCSLOTS, CLUSTER_FLUSHSLOT ->
+                throw new SlotsMovedException("the source moves whole slots at once, which needs a new snapshot");
+            default ->
+                CanonicalForm.hasRelativeExpiry(command, args)
+                        ? CanonicalForm.of(
+                                command,
+                                args,
+                                unit.database(index),
+                                generation
+                                        .arrivals()
+                                        .partAt(unit.endOffset())
+                                        .arrivalMillis()
+                                        .orElse(context.clock.millis()))
+                        : args;
+        };
+    }
+
+    private synchronized void setInterruptible(boolean enabled) throws InterruptedException {
+        interruptible = enabled;
+        if (!enabled && Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+    }
+
+    /** Gives up a snapshot that is arriving, and closes the last increment. */
+    synchronized void stop() {
+        stopped = true;
+        if (interruptible) {
+            thread.interrupt();
+        }
+    }
+
+    void join() throws InterruptedException {
+        thread.join();
+    }
+}

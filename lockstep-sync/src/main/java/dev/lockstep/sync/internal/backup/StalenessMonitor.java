@@ -1,0 +1,79 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.BackupListener;
+import dev.lockstep.sync.internal.archive.StaleMarkerFile;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Maintains a backup's {@link StaleMarkerFile}. A backup is stale if its source no longer gets the application's writes: the application
+ * uses another primary, or the source is the target of a sync that has stopped. The backup continues regardless, since other clients may
+ * still write there. Confined to one thread.
+ */
+final class StalenessMonitor implements AutoCloseable {
+
+    private final AbandonmentWatcher abandonment;
+    private final StoppedCopyDetector stoppedCopyDetector;
+    private final Path folder;
+    private final BackupListener listener;
+
+    /** Separate from the supervisor's warnings, where a persistent warning means that the backup is stalled. */
+    private final BackupWarnings warnings;
+
+    /** Since when the source is known not to be stale; null while it is or may be. */
+    private @Nullable Instant freshSince = Instant.MIN;
+
+    /** @param nanoClock monotonic nanoseconds */
+    StalenessMonitor(ServerAccess source, Path folder, BackupListener listener, LongSupplier nanoClock) {
+        this.abandonment = AbandonmentWatcher.start(source, "backup", nanoClock);
+        this.stoppedCopyDetector = new StoppedCopyDetector(source, listener::event);
+        this.folder = folder;
+        this.listener = listener;
+        this.warnings = new BackupWarnings(listener::warning);
+    }
+
+    /**
+     * @param latestRestorable the latest restorable time recorded by this process; null if there is none yet
+     * @return false if the verdict is still pending
+     */
+    boolean update(@Nullable Instant latestRestorable, Instant now) throws InterruptedException {
+        String stoppedCopyReason = stoppedCopyDetector.poll(now);
+        String reason = stoppedCopyReason != null ? stoppedCopyReason : abandonment.problem();
+        try {
+            if (reason != null) {
+                freshSince = null;
+                warnings.add("The backup is stale: " + reason, now);
+                StaleMarkerFile.write(folder, reason);
+                return true;
+            }
+            if (stoppedCopyDetector.isLeaseMissing() || !stoppedCopyDetector.hasResponded()) {
+                freshSince = null;
+                return !stoppedCopyDetector.isLeaseMissing();
+            }
+            freshSince = freshSince == null || freshSince.isAfter(now) ? now : freshSince;
+            if (latestRestorable == null || !latestRestorable.isAfter(freshSince)) {
+                return false; // a restore would still choose a stale moment
+            }
+            if (StaleMarkerFile.delete(folder)) {
+                listener.event("The backup is no longer stale");
+            }
+        } catch (IOException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            warnings.add("The folder cannot record whether the backup is stale: " + e + ". Check its disk", now);
+        }
+        return true;
+    }
+
+    @Override
+    public void close() {
+        abandonment.close();
+        stoppedCopyDetector.close();
+    }
+}

@@ -1,0 +1,221 @@
+package dev.lockstep.sync.internal.command;
+
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Adapts replicated commands to the target's server version. It refuses a command if the target would lose data that the user has not
+ * allowed to be dropped. Commands that need no adaptation go to {@link EffectDecision}. Confined to one thread.
+ */
+public final class CommandAdapter {
+    /* A field or member whose time is dropped stays in the target only until the source expires it: the source then replicates an
+     * HDEL or SREM. So the loss shows only once the target runs on its own. */
+
+    /** The RDB format of the Redis 8.12 previews. */
+    private static final RdbFormat FIRST_FORMAT_WITH_BITMAPS = new RdbFormat(16);
+
+    private static final CommandEffect NO_OP = new CommandEffect.NoOp();
+    /** A payload without libraries has only its version and its checksum. */
+    private static final int EMPTY_FUNCTION_PAYLOAD_BYTES = 10;
+
+    private final TargetCapabilities target;
+    private final RdbFormat format;
+    private final AllowedLosses losses;
+
+    /** @param format the target's own RDB format */
+    public CommandAdapter(TargetCapabilities target, RdbFormat format, AllowedLosses losses) {
+        this.target = target;
+        this.format = format;
+        this.losses = losses;
+    }
+
+    public TargetCapabilities capabilities() {
+        return target;
+    }
+
+    /**
+     * A payload that the target accepts; the same array if it accepts this one.
+     *
+     * @throws OperatorNeededException if there is none, or it would lose what is not allowed
+     */
+    public byte[] convertPayload(byte[] payload) {
+        return losses.convertPayload(payload, format);
+    }
+
+    /** As {@link EffectDecision#of}. */
+    public CommandEffect effectOf(RespCommand args, int database, long executedAtMillis) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        try {
+            CommandEffect adapted =
+                    command == null ? null : new Adaptation(command, args, database, executedAtMillis).effect();
+            return adapted != null ? adapted : EffectDecision.of(args, database, target, executedAtMillis);
+        } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
+            return EffectDecision.malformed(args, e);
+        }
+    }
+
+    /** Adapts one command. Its methods return null if no adaptation is needed. */
+    private final class Adaptation {
+        private final ReplicatedCommand command;
+        private final RespCommand args;
+        private final int database;
+        private final long executedAtMillis;
+
+        Adaptation(ReplicatedCommand command, RespCommand args, int database, long executedAtMillis) {
+            this.command = command;
+            this.args = args;
+            this.database = database;
+            this.executedAtMillis = executedAtMillis;
+        }
+
+        @Nullable
+        CommandEffect effect() {
+            return switch (command) {
+                case HEXPIRE, HEXPIREAT, HPEXPIRE, HPEXPIREAT, HPERSIST, HGETEX, HSETEX ->
+                    target.supports(ReplicatedCommand.HPEXPIREAT) ? null : withoutFieldExpiry();
+                case SADDEX, SPEXPIREAT, SPERSIST -> target.supports(command) ? null : withoutMemberExpiry();
+                case XADD -> xadd();
+                case XTRIM -> standardEffect(withoutKeepref(args));
+                // This only sets limits for IDMP and holds no IDs. A payload drops these limits silently too.
+                case XCFGSET -> target.supports(command) ? null : NO_OP;
+                case XIDMPRECORD -> target.supports(command) ? null : ifLossAllowed(Loss.DUPLICATE_IDS, NO_OP);
+                // The key is copied again, so that its released entries are treated as in a full copy.
+                case XNACK -> target.supports(command) ? null : ifLossAllowed(Loss.RELEASED_ENTRIES, recopyKey());
+                case XSETID, XGROUP_CREATE, XGROUP_SETID ->
+                    isTargetBeforeRedis7() ? standardEffect(StreamCommandOptions.withoutCounters(command, args)) : null;
+                case ARSET, ARMSET, ARINSERT, ARRING, ARDEL, ARDELRANGE, ARSEEK -> refusedIfTypeUnknown("an array");
+                case PHSET, PHMSET, PHDEL, PHDELPREFIX, PHPATHDEL -> refusedIfTypeUnknown("a path hash");
+                case VADD, VREM, VSETATTR -> refusedIfTypeUnknown("a vector set");
+                // No client may send these two. Only a payload makes a bitmap; elsewhere a string holds the same bits.
+                case BITCONVERT -> format.supports(FIRST_FORMAT_WITH_BITMAPS) ? recopyKey() : NO_OP;
+                case BITROAROP -> format.supports(FIRST_FORMAT_WITH_BITMAPS) ? recopyKey() : null;
+                case BLESS -> target.supports(command) ? null : skipBless();
+                case FUNCTION_LOAD, FUNCTION_RESTORE, FUNCTION_DELETE, FUNCTION_FLUSH ->
+                    isTargetBeforeRedis7() ? withoutLibraries() : null;
+                default -> null;
+            };
+        }
+
+        private CommandEffect withoutFieldExpiry() {
+            RespCommand canonical = CanonicalForm.of(command, args, database, executedAtMillis);
+            if (canonical.argEquals(0, "HSETEX")) {
+                return withoutExpiry("HSET", canonical, Loss.FIELD_EXPIRY);
+            }
+            return canonical.argEquals(0, "HPERSIST") ? NO_OP : ifLossAllowed(Loss.FIELD_EXPIRY, NO_OP);
+        }
+
+        private CommandEffect withoutMemberExpiry() {
+            if (command == ReplicatedCommand.SADDEX) {
+                return withoutExpiry(
+                        "SADD", CanonicalForm.of(command, args, database, executedAtMillis), Loss.MEMBER_EXPIRY);
+            }
+            return command == ReplicatedCommand.SPERSIST ? NO_OP : ifLossAllowed(Loss.MEMBER_EXPIRY, NO_OP);
+        }
+
+        /** The elements of an HSETEX or SADDEX, without their time. */
+        private CommandEffect withoutExpiry(String name, RespCommand canonical, Loss loss) {
+            boolean hasExpiry = canonical.argEquals(2, "PXAT");
+            int elementsStart = hasExpiry ? 6 : canonical.argEquals(2, "KEEPTTL") ? 5 : 4;
+            RespCommand older = new CommandBuilder(name)
+                    .add(canonical, 1)
+                    .addRemaining(canonical, elementsStart)
+                    .build();
+            // SADDEX keeps its ExpectedReply, unlike SADD, since the source may have changed only the time.
+            CommandEffect effect = new CommandEffect.SingleSlot(new SlotCommand(
+                    command == ReplicatedCommand.SADDEX ? command : ReplicatedCommand.HSET,
+                    older,
+                    target.slot(older, 1)));
+            return hasExpiry ? ifLossAllowed(loss, effect) : effect;
+        }
+
+        /** A server accepts IDMP beside an entry's id only from its primary. So the option never goes to the target. */
+        private CommandEffect xadd() {
+            RespCommand xadd = withoutKeepref(args);
+            int idmpIndex = StreamCommandOptions.indexOfOption(xadd, "IDMP");
+            if (idmpIndex < 0 && StreamCommandOptions.indexOfOption(xadd, "IDMPAUTO") < 0) {
+                return standardEffect(xadd);
+            }
+            CommandEffect entry =
+                    standardEffect(StreamCommandOptions.withoutOption(xadd, idmpIndex < 0 ? "IDMPAUTO" : "IDMP"));
+            if (!target.supports(ReplicatedCommand.XCFGSET)) {
+                return ifLossAllowed(Loss.DUPLICATE_IDS, entry);
+            }
+            if (idmpIndex >= 0
+                    && target.supports(ReplicatedCommand.XIDMPRECORD)
+                    && entry instanceof CommandEffect.SingleSlot singleSlot) {
+                RespCommand record = new CommandBuilder("XIDMPRECORD")
+                        .add(xadd, 1)
+                        .addRange(xadd, idmpIndex + 1, idmpIndex + 3)
+                        .add(xadd, StreamCommandOptions.indexOfEntryId(xadd))
+                        .build();
+                return new CommandEffect.Split(List.of(
+                        singleSlot.command(),
+                        new SlotCommand(
+                                ReplicatedCommand.XIDMPRECORD,
+                                record,
+                                singleSlot.command().slot())));
+            }
+            // The server computes the ID of IDMPAUTO, so only the key's payload has it.
+            return losses.tryAccept(Loss.DUPLICATE_IDS) ? entry : recopyKey();
+        }
+
+        /** KEEPREF is the default behaviour of a trim, and Redis before 8.2 does not know the option. */
+        private RespCommand withoutKeepref(RespCommand trimming) {
+            return StreamCommandOptions.withoutOption(trimming, "KEEPREF");
+        }
+
+        private @Nullable CommandEffect refusedIfTypeUnknown(String type) {
+            return target.supports(command)
+                    ? null
+                    : new CommandEffect.Refused(
+                            command.commandName() + " writes the " + key() + ", " + type
+                                    + ", and the target does not have that type. Start again with --exclude and a pattern"
+                                    + " for the key",
+                            true);
+        }
+
+        private CommandEffect skipBless() {
+            losses.warn("BLESS was called at the source and is not copied, since the target does not know it. The"
+                    + " target may evict keys that the source protects");
+            return NO_OP;
+        }
+
+        /** A shard that imports slots restores its libraries, even if there are none. */
+        private CommandEffect withoutLibraries() {
+            boolean adds = command == ReplicatedCommand.FUNCTION_LOAD
+                    || (command == ReplicatedCommand.FUNCTION_RESTORE
+                            && args.view(2).remaining() > EMPTY_FUNCTION_PAYLOAD_BYTES);
+            return adds
+                    ? new CommandEffect.Refused(
+                            command.commandName() + " adds a library, and a target before Redis 7.0 has no"
+                                    + " functions. Start a new full copy to a newer target, or after deleting the library")
+                    : NO_OP;
+        }
+
+        private boolean isTargetBeforeRedis7() {
+            return !format.supports(RdbFormat.REDIS_7);
+        }
+
+        private CommandEffect ifLossAllowed(Loss loss, CommandEffect lossyEffect) {
+            return losses.tryAccept(loss)
+                    ? lossyEffect
+                    : new CommandEffect.Refused(AllowedLosses.refusalMessage(command, key(), loss), true);
+        }
+
+        private CommandEffect recopyKey() {
+            return new CommandEffect.Unknown(args, "the target cannot be sent " + command.commandName());
+        }
+
+        private CommandEffect standardEffect(RespCommand adapted) {
+            return EffectDecision.of(adapted, database, target, executedAtMillis);
+        }
+
+        private DatabaseKey key() {
+            return DatabaseKey.of(database, args.bytes(1));
+        }
+    }
+}

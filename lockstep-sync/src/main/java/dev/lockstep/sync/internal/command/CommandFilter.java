@@ -1,0 +1,218 @@
+package dev.lockstep.sync.internal.command;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.key.KeyText;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Filters a replicated command by a copy's key selection: keeps it, drops it, rewrites it for the selected keys, or refuses it. A pure
+ * function.
+ */
+public final class CommandFilter {
+    /* The target lacks the value of an excluded key. So a write to such a key is dropped. A value computed from it is unknown,
+     * unless the command itself contains it. The copy then stops before the command, rather than guess. */
+
+    /**
+     * The filtered command.
+     *
+     * @param args null if the command is dropped or refused
+     * @param mayExistAlready whether the added element may exist already, as it may for the original command
+     * @param refusalReason why the command cannot be applied; null if it can
+     * @param needsRecopy whether the command must not be sent, and its selected keys are copied again from the source instead
+     */
+    public record Result(
+            @Nullable RespCommand args,
+            boolean mayExistAlready,
+            @Nullable String refusalReason,
+            boolean needsRecopy) {
+
+        private static Result of(RespCommand args) {
+            return new Result(args, false, null, false);
+        }
+
+        private static Result refused(String reason) {
+            return new Result(null, false, reason, false);
+        }
+    }
+
+    private static final Result DROPPED = new Result(null, false, null, false);
+
+    private CommandFilter() {}
+
+    /** Decides on one command in the selected database. An unknown command is left to {@link EffectDecision} unchanged. */
+    public static Result filter(RespCommand args, int database, KeySelection selection) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command == null && !selection.hasDatabase(database)) {
+            return DROPPED;
+        }
+        if (selection.isAll() || command == null || command.replicatedAs() != null) {
+            return Result.of(args);
+        }
+        try {
+            return filterKnown(command, args, database, selection);
+        } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
+            return Result.refused(command.commandName() + " with " + args.argCount()
+                    + " words is not as it is known, so sync cannot tell which of its keys are copied. Is"
+                    + " the source newer than this program?");
+        }
+    }
+
+    private static Result filterKnown(
+            ReplicatedCommand command, RespCommand args, int database, KeySelection selection) {
+        if (command == ReplicatedCommand.SWAPDB) {
+            return filterSwapDb(args, selection);
+        }
+        int[] keyIndexes = command.keyPositions().indexesIn(args);
+        if (keyIndexes.length == 0) {
+            return Result.of(args); // a flush removes only the selected keys anyway
+        }
+        IntPredicate isSelected = keyIndex -> selection.selects(database, args, keyIndex);
+        return switch (command.crossSlotRule()) {
+            case ONE_SLOT ->
+                command == ReplicatedCommand.MOVE
+                        ? filterMove(args, database, selection)
+                        : filterAllOrNone(command, args, keyIndexes, isSelected);
+            case INDEPENDENT -> filterIndependentKeys(command, args, keyIndexes, isSelected);
+            case RELOCATED -> {
+                Result deletion = Result.of(deleteCommand(args, keyIndexes[0]));
+                yield filterTwoKeys(
+                        command, args, isSelected.test(keyIndexes[0]), isSelected.test(keyIndexes[1]), deletion, null);
+            }
+            case DUPLICATED -> {
+                int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
+                boolean destinationSelected = selection.selects(
+                        destinationDatabase < 0 ? database : destinationDatabase, args, keyIndexes[1]);
+                yield filterTwoKeys(command, args, isSelected.test(keyIndexes[0]), destinationSelected, DROPPED, null);
+            }
+            case TRANSFERRED ->
+                filterTransfer(command, args, isSelected.test(keyIndexes[0]), isSelected.test(keyIndexes[1]));
+            case COMPUTED -> filterComputed(command, args, keyIndexes, isSelected, selection);
+        };
+    }
+
+    /**
+     * Filters a command that moves data from one key to another, either of which may be excluded.
+     *
+     * @param ifOnlyDestination null to refuse the command in that case
+     */
+    private static Result filterTwoKeys(
+            ReplicatedCommand command,
+            RespCommand args,
+            boolean originSelected,
+            boolean destinationSelected,
+            Result ifOnlyOrigin,
+            @Nullable Result ifOnlyDestination) {
+        if (originSelected == destinationSelected) {
+            return originSelected ? Result.of(args) : DROPPED;
+        }
+        return originSelected
+                ? ifOnlyOrigin
+                : ifOnlyDestination != null ? ifOnlyDestination : refuseMissingInput(command, args);
+    }
+
+    private static Result filterTransfer(
+            ReplicatedCommand command, RespCommand args, boolean originSelected, boolean destinationSelected) {
+        if (command.movesSeveralElements()) {
+            Result recopy = new Result(args, false, null, true);
+            return filterTwoKeys(command, args, originSelected, destinationSelected, recopy, recopy);
+        }
+        CommandEffect.Transfer transfer = new CommandEffect.Transfer(args, 0, 0);
+        byte[] element = transfer.element();
+        return filterTwoKeys(
+                command,
+                args,
+                originSelected,
+                destinationSelected,
+                Result.of(transfer.removeCommand()),
+                element == null ? null : new Result(transfer.addCommand(element), true, null, false));
+    }
+
+    private static Result filterMove(RespCommand args, int database, KeySelection selection) {
+        Result deletion = Result.of(deleteCommand(args, 1));
+        boolean destinationSelected = selection.selects(Math.toIntExact(args.number(2)), args, 1);
+        return filterTwoKeys(
+                ReplicatedCommand.MOVE,
+                args,
+                selection.selects(database, args, 1),
+                destinationSelected,
+                deletion,
+                null);
+    }
+
+    private static RespCommand deleteCommand(RespCommand args, int keyIndex) {
+        return RespCommand.of(ascii("DEL"), args.bytes(keyIndex));
+    }
+
+    private static Result filterAllOrNone(
+            ReplicatedCommand command, RespCommand args, int[] keyIndexes, IntPredicate isSelected) {
+        List<Integer> selected = selectedIndexes(keyIndexes, isSelected);
+        if (selected.isEmpty()) {
+            return DROPPED;
+        }
+        return selected.size() == keyIndexes.length ? Result.of(args) : refuseMissingInput(command, args);
+    }
+
+    /** Keeps some of the independent keys of a command such as DEL or MSET. */
+    public static Result filterIndependentKeys(
+            ReplicatedCommand command, RespCommand args, int[] keyIndexes, IntPredicate isSelected) {
+        List<Integer> selected = selectedIndexes(keyIndexes, isSelected);
+        if (selected.isEmpty()) {
+            return DROPPED;
+        }
+        return Result.of(
+                selected.size() == keyIndexes.length ? args : MultiKeySubset.of(command, args, keyIndexes, selected));
+    }
+
+    private static List<Integer> selectedIndexes(int[] keyIndexes, IntPredicate isSelected) {
+        List<Integer> selected = new ArrayList<>();
+        for (int keyIndex : keyIndexes) {
+            if (isSelected.test(keyIndex)) {
+                selected.add(keyIndex);
+            }
+        }
+        return selected;
+    }
+
+    private static Result filterComputed(
+            ReplicatedCommand command,
+            RespCommand args,
+            int[] keyIndexes,
+            IntPredicate isSelected,
+            KeySelection selection) {
+        if (!isSelected.test(command.keyPositions().destinationIndex(keyIndexes))) {
+            return DROPPED;
+        }
+        boolean mayReadExcludedKeys = command == ReplicatedCommand.SORT
+                && !selection.filter().isAll()
+                && EffectDecision.readsUnnamedKeys(args);
+        return mayReadExcludedKeys || selectedIndexes(keyIndexes, isSelected).size() < keyIndexes.length
+                ? refuseMissingInput(command, args)
+                : Result.of(args);
+    }
+
+    private static Result refuseMissingInput(ReplicatedCommand command, RespCommand args) {
+        int[] written = command.writtenKeyIndexes(args);
+        byte[] key = args.bytes(written[written.length - 1]);
+        return Result.refused(command.commandName() + " makes the key '" + KeyText.abbreviate(key)
+                + "', which is copied, from keys that are not copied. Copy what belongs together,"
+                + " or nothing of it");
+    }
+
+    private static Result filterSwapDb(RespCommand args, KeySelection selection) {
+        int first = Math.toIntExact(args.number(1));
+        int second = Math.toIntExact(args.number(2));
+        boolean whole = selection.hasWholeDatabases();
+        if (!selection.hasDatabase(first) && !selection.hasDatabase(second)) {
+            return DROPPED;
+        }
+        if (first == second || (whole && selection.hasDatabase(first) && selection.hasDatabase(second))) {
+            return Result.of(args);
+        }
+        return Result.refused("SWAPDB exchanges the databases " + first + " and " + second + ", of which not all keys"
+                + " are copied. Copy both of them whole, or none");
+    }
+}

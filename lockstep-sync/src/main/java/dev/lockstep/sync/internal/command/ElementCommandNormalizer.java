@@ -1,0 +1,73 @@
+package dev.lockstep.sync.internal.command;
+
+/**
+ * Computes the {@link CanonicalForm} of commands that end in a {@code FIELDS} or {@code MEMBERS} list. Newer servers also accept options
+ * after that list, and replicate them in place. Older servers and the other of Redis and Valkey accept them only before it.
+ */
+final class ElementCommandNormalizer {
+
+    private ElementCommandNormalizer() {}
+
+    /**
+     * Rewrites an HSETEX or SADDEX as {@code name key [PXAT time | KEEPTTL] listKeyword count …}. Their conditions hold for all elements or
+     * none, so they are dropped.
+     *
+     * @param listKeyword FIELDS or MEMBERS
+     */
+    static RespCommand normalizeSet(RespCommand args, String listKeyword, int argsPerElement, long executedAtMillis) {
+        int canonicalListStart = args.argEquals(2, "KEEPTTL") ? 3 : args.argEquals(2, "PXAT") ? 4 : 2;
+        if (args.argEquals(canonicalListStart, listKeyword)
+                && listEnd(args, canonicalListStart, argsPerElement) == args.argCount()) {
+            return args;
+        }
+        CommandBuilder builder = new CommandBuilder(args.name()).add(args, 1);
+        int listStart = -1;
+        int i = 2;
+        while (i < args.argCount()) {
+            if (args.argEquals(i, listKeyword)) {
+                listStart = i;
+                i = listEnd(args, i, argsPerElement);
+            } else if (CanonicalForm.isExpiryOption(args, i)) {
+                builder.add("PXAT").add(CanonicalForm.absoluteExpiryMillis(args, i, executedAtMillis));
+                i += 2;
+            } else if (args.argEquals(i, "KEEPTTL")) {
+                builder.add("KEEPTTL");
+                i++;
+            } else if (args.text(i).matches("(?i)[FM]?[NX]X")) {
+                i++;
+            } else {
+                throw CanonicalForm.unknownOption(i);
+            }
+        }
+        if (listStart < 0) {
+            throw new IndexOutOfBoundsException("the word " + listKeyword + " is missing");
+        }
+        return builder.addRange(args, listStart, listEnd(args, listStart, argsPerElement))
+                .build();
+    }
+
+    /** Rewrites an HPEXPIREAT or SPEXPIREAT as {@code name key time [condition] listKeyword count …}. */
+    static RespCommand normalizeExpire(RespCommand args, String listKeyword) {
+        int listStart = 3;
+        while (!args.argEquals(listStart, listKeyword)) {
+            listStart++;
+        }
+        int end = listEnd(args, listStart, 1);
+        return end == args.argCount()
+                ? args
+                : new CommandBuilder(args.name())
+                        .addRange(args, 1, listStart)
+                        .addRemaining(args, end)
+                        .addRange(args, listStart, end)
+                        .build();
+    }
+
+    /** The argument index just after the list. */
+    private static int listEnd(RespCommand args, int listStart, int argsPerElement) {
+        long count = args.number(listStart + 1);
+        if (count < 0 || count > (args.argCount() - listStart - 2) / argsPerElement) {
+            throw new IndexOutOfBoundsException("it lists fewer elements than it counts");
+        }
+        return listStart + 2 + (int) count * argsPerElement;
+    }
+}

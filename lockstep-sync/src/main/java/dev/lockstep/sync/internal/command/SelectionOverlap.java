@@ -1,0 +1,91 @@
+package dev.lockstep.sync.internal.command;
+
+import dev.lockstep.sync.internal.key.Glob;
+import dev.lockstep.sync.internal.key.KeyText;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** Checks whether two copies from different sources could write the same key in their shared target. A pure function. */
+public final class SelectionOverlap {
+    /* The configured filters and mappings decide, not the current keys: a copy deletes every selected key that its source lacks. Only the
+     * prefix before a pattern's first wildcard is compared, so two copies may be refused although no key matches both. */
+
+    private SelectionOverlap() {}
+
+    /** An example of two keys that would become one, as text for the user; null if there can be none. */
+    public static @Nullable String findCollision(KeySelection mine, KeySelection theirs) {
+        int database = sharedDatabase(mine, theirs);
+        if (database < 0) {
+            return null;
+        }
+        for (byte[] myPrefix : keyPrefixes(mine)) {
+            for (byte[] theirPrefix : keyPrefixes(theirs)) {
+                byte[] myMapped = mine.mapping().targetName(myPrefix);
+                byte[] theirMapped = theirs.mapping().targetName(theirPrefix);
+                byte[] targetPrefix = myMapped.length > theirMapped.length ? myMapped : theirMapped;
+                byte[] mySourcePrefix = sourcePrefixFor(targetPrefix, myPrefix, mine);
+                byte[] theirSourcePrefix = sourcePrefixFor(targetPrefix, theirPrefix, theirs);
+                if (mySourcePrefix != null && theirSourcePrefix != null) {
+                    return "a key "
+                            + example(
+                                    mySourcePrefix,
+                                    mine.sourceDatabases(database).get(0)) + " of this source and a key "
+                            + example(
+                                    theirSourcePrefix,
+                                    theirs.sourceDatabases(database).get(0))
+                            + " of that source would both become " + example(targetPrefix, database);
+                }
+            }
+        }
+        return null;
+    }
+
+    /** The first database of the target that both write to; -1 if there is none. */
+    private static int sharedDatabase(KeySelection mine, KeySelection theirs) {
+        TreeSet<Integer> candidates = new TreeSet<>();
+        for (KeySelection selection : List.of(mine, theirs)) {
+            candidates.addAll(selection.databases());
+            for (int mapped : selection.mapping().mappedDatabases()) {
+                candidates.addAll(List.of(mapped, selection.mapping().targetDatabase(mapped)));
+            }
+        }
+        int unmentioned = 0; // stands for all that no option names
+        while (candidates.contains(unmentioned)) {
+            unmentioned++;
+        }
+        candidates.add(unmentioned);
+        return candidates.stream()
+                .filter(database -> mine.hasDatabase(database) && theirs.hasDatabase(database))
+                .findFirst()
+                .orElse(-1);
+    }
+
+    /** Prefixes that cover the selected keys. Each key starts with one that is subject to the same prefix mapping as the key. */
+    private static List<byte[]> keyPrefixes(KeySelection selection) {
+        List<Glob> patterns = selection.filter().include();
+        List<byte[]> prefixes = new ArrayList<>();
+        for (Glob pattern : patterns.isEmpty() ? List.of(new Glob("*")) : patterns) {
+            byte[] prefix = pattern.literalPrefix();
+            prefixes.add(prefix);
+            prefixes.addAll(selection.mapping().longerPrefixes(prefix));
+        }
+        return prefixes;
+    }
+
+    /** Extends a source prefix so that it maps to {@code target}; null if no selected key can start that way. */
+    private static byte @Nullable [] sourcePrefixFor(byte[] target, byte[] prefix, KeySelection selection) {
+        int mappedLength = selection.mapping().targetName(prefix).length;
+        byte[] source = Arrays.copyOf(prefix, prefix.length + target.length - mappedLength);
+        System.arraycopy(target, mappedLength, source, prefix.length, target.length - mappedLength);
+        boolean excluded =
+                selection.filter().exclude().stream().anyMatch(pattern -> pattern.matchesAllWithPrefix(source));
+        return !excluded && Arrays.equals(selection.mapping().targetName(source), target) ? source : null;
+    }
+
+    private static String example(byte[] prefix, int database) {
+        return "'" + KeyText.abbreviate(prefix) + "1' (database " + database + ")";
+    }
+}

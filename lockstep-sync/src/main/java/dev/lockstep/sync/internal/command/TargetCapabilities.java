@@ -1,0 +1,26 @@
+package dev.lockstep.sync.internal.command;
+
+import java.util.Set;
+
+/**
+ * The properties of a target deployment that decide how a replicated command is applied there.
+ *
+ * @param sharded whether the keys of one command must be in one slot, as in a Redis Cluster
+ * @param unsupportedCommands the commands that the target's version lacks
+ */
+public record TargetCapabilities(boolean sharded, int databaseCount, Set<ReplicatedCommand> unsupportedCommands) {
+
+    /** A target that knows every command. */
+    public TargetCapabilities(boolean sharded, int databaseCount) {
+        this(sharded, databaseCount, Set.of());
+    }
+
+    boolean supports(ReplicatedCommand command) {
+        return !unsupportedCommands.contains(command);
+    }
+
+    /** The slot of a key; the same for all if the target is not sharded. */
+    int slot(RespCommand command, int keyIndex) {
+        return sharded ? command.slot(keyIndex) : 0;
+    }
+}

@@ -1,0 +1,43 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.source.AddressMoveDetector;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+
+/**
+ * Aborts a cut-over if a managed service has pointed its address to a new primary, while the copy's connections to the former one are still
+ * open.
+ */
+final class AddressMoveGuard {
+
+    private AddressMoveGuard() {}
+
+    /** Checks that a client which connects now reaches the server that the copy uses. Takes a few round trips. */
+    static void requireNotMoved(ServerAccess deployment, String label) throws InterruptedException {
+        Node currentPrimary = deployment.shards().get(0).primary();
+        if (deployment.deployment().mode() != Deployment.Mode.STANDALONE
+                || currentPrimary == null
+                || currentPrimary.runId() == null) {
+            return;
+        }
+        try (ServerConnection newConnection = deployment.probe(currentPrimary.address())) {
+            if (AddressMoveDetector.otherServer(newConnection, currentPrimary.runId())
+                    .filter(info -> "master".equals(info.field("role")))
+                    .isPresent()) {
+                throw new SyncException(
+                        currentPrimary.address() + " of the " + label + " leads to another primary than the one that"
+                                + " the copy uses. Do not switch the application. Restart sync, so that it follows the address,"
+                                + " and cut over again");
+            }
+        } catch (RetryLaterException e) {
+            throw new SyncException(
+                    "It could not be checked where the address of the " + label + " leads: " + e.getMessage()
+                            + ". The source takes writes again; start the cut-over again",
+                    e);
+        }
+    }
+}

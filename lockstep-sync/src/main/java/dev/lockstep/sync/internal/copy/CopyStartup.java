@@ -1,0 +1,152 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.preflight.CopyMethod;
+import dev.lockstep.sync.internal.preflight.InspectedDeployment;
+import dev.lockstep.sync.internal.preflight.PreflightRun;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.sync.internal.sink.LeaseKeeper;
+import dev.lockstep.sync.internal.sink.SlotAssignment;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.sync.internal.source.PsyncSupport;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Starts a copy: checks source and target, acquires the lease that keeps other writers out, and prepares the target. If several processes
+ * (members) share the copy, the first one also stores their slot assignment. Confined to one thread.
+ */
+final class CopyStartup {
+
+    /** A copy that is ready to run. The caller closes the lease keeper. */
+    record Result(CopyContext context, LeaseKeeper leaseKeeper, CopyRecord storedRecord, CopyMethod way) {}
+
+    private final ServerAccess source;
+    private final CopyOptions options;
+    private final CopyEvents events;
+    private final Function<CopyOptions, CopyContext> contextFactory;
+    private final PreflightRun preflight;
+    private final PsyncSupport psyncSupport;
+    private final InspectedDeployment sourceIdentity;
+
+    CopyStartup(
+            ServerAccess source,
+            ServerAccess target,
+            CopyOptions options,
+            CopyEvents events,
+            Function<CopyOptions, CopyContext> contextFactory)
+            throws InterruptedException {
+        this.source = source;
+        this.options = options;
+        this.events = events;
+        this.contextFactory = contextFactory;
+        this.preflight = new PreflightRun(source, target, options);
+        this.psyncSupport = preflight.awaitPsyncSupport();
+        preflight.requireCopyPossible(psyncSupport);
+        this.sourceIdentity = preflight.checkOtherCopies();
+    }
+
+    Result start() throws InterruptedException {
+        try {
+            CopyContext context = contextFactory.apply(
+                    options.member.isOnly() ? options : options.withAssignment(getOrCreateAssignment()));
+            LeaseKeeper leaseKeeper = LeaseKeeper.start(context);
+            boolean succeeded = false;
+            try {
+                CopyRecord storedRecord = options.member.isOnly()
+                        ? startAlone(context, leaseKeeper)
+                        : startAsMember(context, leaseKeeper);
+                succeeded = true;
+                return new Result(
+                        context, leaseKeeper, storedRecord, preflight.chooseMethod(psyncSupport, storedRecord));
+            } finally {
+                if (!succeeded) {
+                    leaseKeeper.close();
+                }
+            }
+        } catch (RetryLaterException e) {
+            throw TargetPreparation.preparationFailed(e);
+        }
+    }
+
+    private CopyRecord startAlone(CopyContext context, LeaseKeeper leaseKeeper)
+            throws RetryLaterException, InterruptedException {
+        CopyRecord storedRecord = prepare(context, leaseKeeper.storedRecord());
+        return leaseKeeper.hadAssignment() ? new SlotAssigner(source, context).takeOverFromMembers() : storedRecord;
+    }
+
+    /** The process that stored the slot assignment has prepared the target for all members. */
+    private CopyRecord startAsMember(CopyContext context, LeaseKeeper leaseKeeper)
+            throws RetryLaterException, InterruptedException {
+        try (TargetNode metadataNode = context.connectToRecords()) {
+            context.lease().registry().register(metadataNode.connection());
+        }
+        return leaseKeeper.storedRecord();
+    }
+
+    private CopyRecord prepare(CopyContext context, CopyRecord existing) throws InterruptedException {
+        if (existing.shards().isEmpty()
+                || !sourceIdentity.isSourceOf(existing)) { // a copy that resumes checks each write
+            preflight.checkMapping(psyncSupport);
+        }
+        TargetPreparation preparation = new TargetPreparation(context, events, sourceIdentity);
+        CopyRecord storedRecord = preparation.prepare(existing);
+        try {
+            preflight.checkOtherCopies(); // a copy in the other direction may have begun at the same time
+        } catch (SyncException | OperatorNeededException e) {
+            preparation.undo(storedRecord);
+            throw e;
+        }
+        preparation.removeCutOverMarks();
+        return storedRecord;
+    }
+
+    /**
+     * Returns the stored slot assignment if it matches this member's options. Otherwise prepares the target as a single process would, and
+     * stores a new one.
+     */
+    private SlotAssignment getOrCreateAssignment() throws RetryLaterException, InterruptedException {
+        CopyContext wholeCopy = contextFactory.apply(options.with(next -> {
+            next.assigningMember = next.member;
+            next.member = Member.ONLY;
+        }));
+        SlotAssignment existing = findMatchingAssignment(wholeCopy);
+        if (existing != null) {
+            return existing;
+        }
+        LeaseKeeper leaseKeeper = LeaseKeeper.start(wholeCopy);
+        try (leaseKeeper) {
+            existing = findMatchingAssignment(
+                    wholeCopy); // check again under the lease: another member may just have stored one
+            if (existing != null) {
+                return existing;
+            }
+            leaseKeeper.endAssignment();
+            prepare(wholeCopy, leaseKeeper.storedRecord());
+            return new SlotAssigner(source, wholeCopy).assign(options.member);
+        }
+    }
+
+    private @Nullable SlotAssignment findMatchingAssignment(CopyContext wholeCopy)
+            throws RetryLaterException, InterruptedException {
+        try (TargetNode metadataNode = wholeCopy.connectToRecords()) {
+            ServerConnection node = metadataNode.connection();
+            SlotAssignment assignment = SlotAssignment.read(node, wholeCopy.metadataKeys());
+            return assignment != null
+                            && !assignment.isEnded()
+                            && assignment.describeMismatch(options.member, options) == null
+                            && sourceIdentity.isSourceOf(TargetStore.readCopyRecord(node, wholeCopy.metadataKeys()))
+                    ? assignment
+                    : null;
+        }
+    }
+}

@@ -1,0 +1,231 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.internal.copier.SourceCopier;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Baseline;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
+import dev.lockstep.sync.internal.copy.SourcePause.PrimaryPosition;
+import dev.lockstep.sync.internal.keywise.KeywiseCopier;
+import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.IncrementalProof;
+import dev.lockstep.sync.internal.source.ChangeDetection;
+import dev.lockstep.topology.Shard;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Verifies during a cut-over that the target equals the source in the slots that this process copies: all slots, or its part if several
+ * processes (members) share the copy. Confined to one thread.
+ *
+ * <p>To keep the downtime short, an <em>early</em> comparison checks all keys while writes continue, and tracks the keys that change. Only
+ * those remain to be compared once writes have stopped. A copy failure or a failover invalidates it.
+ */
+final class CutOverComparison implements AutoCloseable {
+
+    private final RunningCopy copy;
+    private final SourceCopier copier;
+    private final CopyContext context;
+    private final WriteStopMode stopMode;
+    private final Proof proof;
+    private final Consumer<String> progress;
+
+    private int attempts;
+    private IncrementalProof.@Nullable Comparison earlyComparison;
+
+    /** The state when the early comparison began; null without one. */
+    private @Nullable Baseline baseline;
+
+    private long failureCountAtStart;
+
+    /** Completes when a key-by-key copy has copied its remaining keys. */
+    private CompletableFuture<Void> keywiseCatchUp = CompletableFuture.completedFuture(null);
+
+    /** @param progress receives a line for the user at each step */
+    CutOverComparison(RunningCopy copy, WriteStopMode stopMode, Proof proof, Consumer<String> progress) {
+        this.copy = copy;
+        this.copier = copy.copier();
+        this.context = copy.context();
+        this.stopMode = stopMode;
+        this.proof = proof;
+        this.progress = progress;
+    }
+
+    /** Compares all keys while writes go on. Returns false if they can be compared only after the writes have ended. */
+    boolean compareEarly() throws InterruptedException {
+        Baseline before = currentBaseline();
+        IncrementalProof.Comparison started = canCompareEarly() && proof instanceof IncrementalProof early
+                ? early.begin(context.changedKeys(), context.repairRequests(), context.target(), progress)
+                : null;
+        earlyComparison = started;
+        baseline = started == null ? null : before;
+        if (started == null) {
+            return false;
+        }
+        attempts++;
+        progress.accept("Comparing while writes go on ...");
+        started.compareAll();
+        copy.awaitInSync(progress);
+        return true;
+    }
+
+    /** Follows {@link #compareEarly}, and compares the keys that have changed until few are left. */
+    Step converge() throws InterruptedException {
+        boolean mayBeEqual = Objects.requireNonNull(earlyComparison).converge(stopMode == WriteStopMode.PAUSE);
+        return afterEarlyComparison(mayBeEqual, invalidationReason());
+    }
+
+    /** Without change notifications, a key-by-key copy lags by a whole scan, so an early comparison would hardly converge. */
+    private boolean canCompareEarly() {
+        return stopMode == WriteStopMode.PAUSE || (stopMode == WriteStopMode.ASK && !lacksChangeFeed());
+    }
+
+    private boolean lacksChangeFeed() {
+        return copier instanceof KeywiseCopier keywise && keywise.changeDetection() == ChangeDetection.Kind.NONE;
+    }
+
+    /** Null unless there is an early comparison. */
+    @Nullable
+    Baseline baseline() {
+        return baseline;
+    }
+
+    /** Why the early comparison is invalid; null if it is valid, or there is none. */
+    @Nullable
+    String invalidationReason() {
+        if (earlyComparison == null) {
+            return null;
+        }
+        return currentBaseline().equals(baseline)
+                ? earlyComparison.trackingLostReason()
+                : "a failure interrupted the copy";
+    }
+
+    Step afterEarlyComparison(boolean mayBeEqual, @Nullable String invalidationReason) throws InterruptedException {
+        Step next = CutOverDecision.afterEarlyComparison(stopMode, attempts, mayBeEqual, invalidationReason);
+        if (next == Step.COMPARE_EARLY) {
+            progress.accept("The comparison begins again, because " + invalidationReason + ".");
+            closeComparison();
+            copy.awaitInSync(progress);
+        }
+        return next;
+    }
+
+    private Baseline currentBaseline() {
+        Map<String, String> replicationIds = new HashMap<>();
+        for (Shard shard : copy.source().shards()) {
+            replicationIds.put(shard.name(), ShardNodes.primaryIdentity(shard));
+        }
+        return new Baseline(copier.transientFailureCount(), replicationIds);
+    }
+
+    /** The positions that member 0 has read, under the names that the shards have in this process. */
+    List<PrimaryPosition> withLocalShardNames(List<PrimaryPosition> positions) {
+        return positions.stream().map(currentBaseline()::withLocalShardName).toList();
+    }
+
+    /** A warning if the application will be down for a time that grows with the data; null if not. */
+    @Nullable
+    String longDowntimeWarning() {
+        if (earlyComparison == null) {
+            return (lacksChangeFeed() ? "The source does not report which keys change, so every" : "Every")
+                    + " key is compared after the writers have stopped. The application is down for that long.";
+        }
+        return copier instanceof KeywiseCopier keywise && !keywise.seesAllChanges()
+                ? "The source does not show that it reports every change, so every key is read once more after the"
+                        + " writers have stopped. The application is down for that long."
+                : null;
+    }
+
+    /** Compares the keys that changed recently. Returns false if the early comparison is invalid. */
+    boolean refresh() throws InterruptedException {
+        copy.throwIfFailed();
+        if (earlyComparison != null && invalidationReason() == null) {
+            earlyComparison.compareChanged();
+        }
+        return invalidationReason() == null;
+    }
+
+    /** Makes a key-by-key copy finish its remaining keys. Call it once writes have stopped. */
+    void requestCatchUp() {
+        cancelCatchUp();
+        if (copier instanceof KeywiseCopier keywise) {
+            keywiseCatchUp = keywise.requestUrgentCatchUp();
+        }
+    }
+
+    void cancelCatchUp() {
+        keywiseCatchUp.cancel(false);
+    }
+
+    /** Describes what the target still needs to reach these source positions; null if it has caught up. */
+    @Nullable
+    String describeBacklog(List<PrimaryPosition> positions) {
+        if (copier instanceof KeywiseCopier) {
+            return keywiseCatchUp.isDone() && !keywiseCatchUp.isCompletedExceptionally()
+                    ? null
+                    : "Keys still waited to be copied";
+        }
+        return CutOverDecision.describeBacklog(filterOwnShards(positions), copier.progress());
+    }
+
+    /** The numbers of the records that the target must have. */
+    List<Integer> shardNumbers(List<PrimaryPosition> positions) {
+        return filterOwnShards(positions).stream()
+                .map(position -> copier.shardNumberOf(position.shard()))
+                .toList();
+    }
+
+    /** A member's progress lists every shard that has one of its slots, even before it copies that shard. */
+    private List<PrimaryPosition> filterOwnShards(List<PrimaryPosition> positions) {
+        if (context.options().member.isOnly()) {
+            return positions;
+        }
+        Set<String> shards =
+                copier.progress().stream().map(shard -> shard.shard()).collect(Collectors.toSet());
+        return positions.stream()
+                .filter(position -> shards.contains(position.shard()))
+                .toList();
+    }
+
+    /** Returns whether source and target are equal. The target must have caught up. */
+    boolean compareRemaining() throws InterruptedException {
+        failureCountAtStart = baseline == null ? copier.transientFailureCount() : baseline.failureCount();
+        if (earlyComparison != null) {
+            return earlyComparison.verifyRemaining();
+        }
+        return proof instanceof IncrementalProof early ? early.verifyAll(progress, context::nowNanos) : proof.holds();
+    }
+
+    /** Publishes the result of {@link #compareRemaining}. */
+    void publishResult() {
+        if (earlyComparison != null) {
+            earlyComparison.report();
+        }
+    }
+
+    /** Whether the copy has had a transient failure since the comparison began. */
+    boolean hadCopyFailure() {
+        return copier.transientFailureCount() != failureCountAtStart;
+    }
+
+    private void closeComparison() {
+        if (earlyComparison != null) {
+            earlyComparison.close();
+            earlyComparison = null;
+        }
+    }
+
+    @Override
+    public void close() {
+        cancelCatchUp();
+        closeComparison();
+    }
+}

@@ -1,0 +1,365 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copier.SourceCopier;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Baseline;
+import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
+import dev.lockstep.sync.internal.copy.SourcePause.PrimaryPosition;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.preflight.CutOverChecks;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs one cut-over: compares source and target, stops the source's writes, applies and compares the rest, ends the copy, and hands the
+ * target to the application. {@link CutOverDecision} chooses the steps. If several processes (members) share the copy, this runs in member
+ * 0 and leads the others. Confined to one thread.
+ */
+final class CutOverCoordinator implements CutOverTask {
+
+    private static final Logger LOG = LoggerFactory.getLogger(CutOverCoordinator.class);
+
+    private static final long POLL_MILLIS = 1;
+
+    private final RunningCopy copy;
+    private final SourceCopier copier;
+    private final CopyContext context;
+    private final SourcePause pause;
+    private final WriteStopMode stopMode;
+    private final CutOverRequest.Options options;
+    private final Proof proof;
+    private final CutOverListener listener;
+    private final Consumer<String> progress;
+    private final TargetHandOver handOver;
+    private final CutOverComparison comparison;
+    private final CutOverFollowers followers;
+
+    /** Started only if writes are not paused. */
+    private final SourceWriteMonitor writeMonitor;
+
+    private final SentinelFailoverGuard failoverGuard;
+
+    /** The write activity observed up to the moment that writes stopped. */
+    private SourceWriteMonitor.Activity activityAtStop;
+
+    /** Null unless the operator is asked to stop the writers. */
+    private @Nullable WriterStopWaiter stopWaiter;
+
+    private List<PrimaryPosition> positions = List.of();
+
+    CutOverCoordinator(
+            RunningCopy copy,
+            TargetHandOver handOver,
+            CutOverFollowers followers,
+            CutOverRequest.Options options,
+            WriteStopMode stopMode,
+            Proof proof,
+            CutOverListener listener) {
+        this.copy = copy;
+        this.copier = copy.copier();
+        this.context = copy.context();
+        this.handOver = handOver;
+        this.followers = followers;
+        this.options = options;
+        this.stopMode = stopMode;
+        this.proof = proof;
+        this.listener = listener;
+        this.progress = listener::step;
+        this.comparison = new CutOverComparison(copy, stopMode, proof, progress);
+        this.pause = new SourcePause(copy.source(), stopMode == WriteStopMode.PAUSE, context::nowNanos, progress);
+        this.writeMonitor = new SourceWriteMonitor(copy.source(), context::nowNanos, options.minQuietPeriod());
+        this.activityAtStop = writeMonitor.activity();
+        this.failoverGuard = new SentinelFailoverGuard(copy.source());
+    }
+
+    @Override
+    public CutOver run() throws InterruptedException {
+        try (pause;
+                writeMonitor;
+                failoverGuard) {
+            followers.sendRequests(options);
+            copy.awaitInSync(line -> {
+                followers.throwIfFailed();
+                progress.accept(line);
+            });
+            new CutOverChecks(copy.source(), context.target(), context.options())
+                    .requirePossible(pause.usesClientPause());
+            requireSameAddresses();
+            followers.throwIfFailed();
+            if (stopMode == WriteStopMode.ASK) {
+                startWriteMonitor();
+                stopWaiter = new WriterStopWaiter(writeMonitor, context, progress, listener::stopTheWriters);
+            }
+            return runSteps(options.hold());
+        } finally {
+            comparison.cancelCatchUp();
+        }
+    }
+
+    private CutOver runSteps(Duration hold) throws InterruptedException {
+        Step step = Step.COMPARE_EARLY;
+        while (true) {
+            LOG.debug("The cut-over enters step {}", step);
+            switch (step) {
+                case COMPARE_EARLY -> step = compareEarly();
+                case PAUSE -> step = pauseWrites();
+                case AWAIT_STOP -> step = awaitStop(Objects.requireNonNull(stopWaiter));
+                case APPLY_THE_REST, APPLY_THE_PINGS -> step = awaitCatchUp(step);
+                case COMPARE -> step = compare();
+                case END_COPY -> step = endCopy();
+                case HAND_OVER -> {
+                    CutOver result = handOverTarget(hold);
+                    followers.announceDone(result);
+                    return result;
+                }
+                case REPORT_UNEQUAL -> {
+                    return new CutOver(false, positions.isEmpty() ? Duration.ZERO : timeWithoutWrites(), Duration.ZERO);
+                }
+            }
+        }
+    }
+
+    private Step compareEarly() throws InterruptedException {
+        boolean isEarly = comparison.compareEarly();
+        if (!followers.awaitReady(comparison::refresh)) {
+            return Step.REPORT_UNEQUAL;
+        }
+        if (!isEarly) {
+            return CutOverDecision.stepToStopWrites(stopMode);
+        }
+        connect(); // before the last rounds: keys that change while it connects would lengthen the pause
+        return comparison.converge();
+    }
+
+    private void connect() throws InterruptedException {
+        if (stopMode != WriteStopMode.ASK) {
+            pause.connect();
+        }
+        handOver.connect();
+        failoverGuard.connect();
+    }
+
+    private Step pauseWrites() throws InterruptedException {
+        if (!followers.awaitReady(comparison::refresh)) { // a member may have restarted its comparison
+            return Step.REPORT_UNEQUAL;
+        }
+        connect(); // a server may have closed a connection during an early comparison
+        failoverGuard.requireNoFailover();
+        progress.accept(
+                pause.usesClientPause()
+                        ? "Pausing writes at all primaries of the source ..."
+                        : "Checking that nobody writes to the source ...");
+        if (stopMode == WriteStopMode.STOPPED) {
+            startWriteMonitor();
+        }
+        positions = pause.begin();
+        Step next = CutOverDecision.afterPause(comparison.baseline(), positions);
+        requestFinalCatchUp();
+        return next;
+    }
+
+    private void startWriteMonitor() throws InterruptedException {
+        try {
+            writeMonitor.start();
+        } catch (RetryLaterException e) {
+            throw monitoringFailed(e.getMessage());
+        }
+        activityAtStop = writeMonitor.activity();
+    }
+
+    private Step awaitStop(WriterStopWaiter waiter) throws InterruptedException {
+        if (positions.isEmpty()) {
+            connect();
+        } else if (writeMonitor.activity().hasWritesSince(activityAtStop)) {
+            progress.accept("A client has written to " + writeMonitor.activity().writtenPrimary()
+                    + " of the source again. Waiting until" + " all writers have stopped ...");
+        }
+        comparison.cancelCatchUp();
+        positions = List.of();
+        Baseline baseline = comparison.baseline();
+        SourceWriteMonitor.Activity quiet =
+                waiter.awaitQuiet(comparison.longDowntimeWarning(), baseline != null, () -> {
+                    followers.throwIfFailed();
+                    return comparison.refresh();
+                });
+        String invalidationReason = comparison.invalidationReason();
+        if (quiet == null
+                || invalidationReason != null
+                || (baseline != null && !baseline.matchesReplicationIds(quiet.positions()))) {
+            return comparison.afterEarlyComparison(
+                    true, Objects.requireNonNullElse(invalidationReason, "a primary was replaced"));
+        }
+        activityAtStop = quiet;
+        positions = quiet.positions();
+        requestFinalCatchUp();
+        return Step.APPLY_THE_REST;
+    }
+
+    private void requestFinalCatchUp() {
+        followers.instruct(MemberInstruction.Kind.COMPARE, positions);
+        comparison.requestCatchUp();
+    }
+
+    private Step awaitCatchUp(Step step) throws InterruptedException {
+        long startNanos = context.nowNanos();
+        long lastReportNanos = startNanos;
+        while (true) {
+            if (stopMode == WriteStopMode.ASK && writeMonitor.activity().hasWritesSince(activityAtStop)) {
+                return Step.AWAIT_STOP;
+            }
+            String backlog = comparison.describeBacklog(positions);
+            if (backlog != null) {
+                pause.throwIfBroken();
+                copy.throwIfFailed();
+                if (context.nowNanos() - lastReportNanos > RunningCopy.REPORT_INTERVAL.toNanos()) {
+                    lastReportNanos = context.nowNanos();
+                    progress.accept("Waiting for the last writes: " + CutOverProgress.describe(copier.progress()));
+                }
+            }
+            Step next = CutOverDecision.whileApplying(
+                    step, backlog, pause.usesClientPause(), Duration.ofNanos(context.nowNanos() - startNanos));
+            if (next != step) {
+                return next;
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+    }
+
+    private Step compare() throws InterruptedException {
+        handOver.awaitReplicas();
+        progress.accept("The target holds all that was acknowledged. Comparing"
+                + (comparison.baseline() == null ? "" : " the rest") + " ...");
+        if (stopMode == WriteStopMode.ASK) {
+            return compareUnpaused();
+        }
+        boolean equal = comparison.compareRemaining();
+        comparison.publishResult();
+        equal &= followers.awaitAcks(this::checkPause);
+        String writtenPrimary = findWrittenPrimary();
+        positions = pause.renewAndVerify();
+        copy.throwIfFailed();
+        return CutOverDecision.afterComparison(equal, writtenPrimary, comparison.hadCopyFailure());
+    }
+
+    private Step compareUnpaused() throws InterruptedException {
+        boolean equal;
+        try {
+            equal = comparison.compareRemaining();
+        } catch (SyncException e) {
+            if (comparison.invalidationReason() == null) {
+                throw e;
+            }
+            return Step.AWAIT_STOP; // which begins the comparison again
+        }
+        boolean followersEqual =
+                followers.awaitAcks(() -> !writeMonitor.activity().hasWritesSince(activityAtStop));
+        SourceWriteMonitor.Activity activity = writeMonitor.sampleNow();
+        positions = activity.positions();
+        copy.throwIfFailed();
+        Step next = CutOverDecision.afterUnpausedComparison(
+                equal && followersEqual, activity.isQuietSince(activityAtStop), comparison.hadCopyFailure());
+        if (next == Step.REPORT_UNEQUAL) {
+            comparison.publishResult();
+        }
+        return next;
+    }
+
+    private boolean checkPause() {
+        pause.throwIfBroken();
+        return true;
+    }
+
+    private Step endCopy() throws InterruptedException {
+        if (stopWaiter != null
+                && (!stopWaiter.confirmQuiet(activityAtStop)
+                        || comparison.hadCopyFailure()
+                        || comparison.invalidationReason() != null)) {
+            return Step.AWAIT_STOP;
+        }
+        failoverGuard.requireNoFailover();
+        requireSameAddresses();
+        followers.instruct(MemberInstruction.Kind.STOP, positions);
+        copy.stopCopier();
+        copier.throwIfFailed();
+        if (!followers.awaitAcks(this::checkPause)) {
+            throw new IllegalStateException("A member has stopped with a share that is not equal");
+        }
+        if (stopMode != WriteStopMode.ASK) {
+            pause.renewAndVerify();
+        }
+        return CutOverDecision.afterEndOfCopy(
+                stopMode, comparison.describeBacklog(positions), findWrittenPrimary(), comparison.hadCopyFailure());
+    }
+
+    private void requireSameAddresses() throws InterruptedException {
+        AddressMoveGuard.requireNotMoved(copy.source(), "source");
+        AddressMoveGuard.requireNotMoved(context.target(), "target");
+    }
+
+    private CutOver handOverTarget(Duration hold) throws InterruptedException {
+        followers.requireActive(); // a member that has given up would resume copying
+        handOver.removeRecords(comparison.shardNumbers(positions), proof, pause::throwIfBroken);
+        failoverGuard.requireNoFailover();
+        if (stopMode == WriteStopMode.ASK) {
+            return finishUnpaused();
+        }
+        if (comparison.baseline() == null) { // after an early comparison the pause must be short, so close() does this
+            handOver.removeRemainingMetadata();
+        }
+        Duration held = pause.hold(hold);
+        return new CutOver(true, timeWithoutWrites(), held);
+    }
+
+    private CutOver finishUnpaused() throws InterruptedException {
+        String connectedWritersWarning = writeMonitor.collectWriters().connectedWritersWarning();
+        SourceWriteMonitor.Activity activity = writeMonitor.sampleNow();
+        CutOverDecision.afterUnpausedHandOver(findWrittenPrimary(activity));
+        comparison.publishResult();
+        progress.accept(activity.describe() + connectedWritersWarning);
+        return new CutOver(true, timeWithoutWrites(), Duration.ZERO);
+    }
+
+    private Duration timeWithoutWrites() {
+        return stopMode == WriteStopMode.ASK
+                ? Duration.ofNanos(context.nowNanos() - activityAtStop.quiet().lastWriteNanos())
+                : pause.elapsed();
+    }
+
+    /** A primary of the source that has run a write since the writes ended; null if none has, or CLIENT PAUSE blocks them all. */
+    private @Nullable String findWrittenPrimary() throws InterruptedException {
+        if (pause.usesClientPause()) {
+            return null;
+        }
+        SourceWriteMonitor.Activity activity = writeMonitor.sampleNow();
+        if (activity.error() != null) {
+            throw monitoringFailed(activity.error());
+        }
+        return findWrittenPrimary(activity);
+    }
+
+    private @Nullable String findWrittenPrimary(SourceWriteMonitor.Activity activity) {
+        return activity.hasWritesSince(activityAtStop) ? String.valueOf(activity.writtenPrimary()) : null;
+    }
+
+    private static SyncException monitoringFailed(@Nullable String reason) {
+        return new SyncException("The source's writes could not be counted: " + reason + ". Try again");
+    }
+
+    /** Ends the comparison, and removes the metadata keys that {@link #handOverTarget} has left in the target. */
+    @Override
+    public void close() {
+        try (handOver;
+                followers) {
+            comparison.close();
+        }
+    }
+}

@@ -1,0 +1,132 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.OrderedCutOver;
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.preflight.CutOverChecks;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.IncrementalProof;
+import dev.lockstep.sync.verify.VerifyResult;
+import dev.lockstep.topology.TopologyException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Executes a {@link CutOverRequest} on a running copy. A single process, or member 0 of a shared copy, coordinates the cut-over; other
+ * members follow.
+ *
+ * @param proofFactory creates the comparison of source and target, which passes its result to the given consumer
+ */
+record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, Proof> proofFactory)
+        implements CutOverRequestReceiver.Handler {
+
+    @Override
+    public OrderedCutOver cutOver(
+            CutOverRequest.Options options, CutOverListener listener, CutOverRequestReceiver.Leader leader)
+            throws InterruptedException {
+        CopyContext context = copy.context();
+        AtomicReference<@Nullable VerifyResult> localResult = new AtomicReference<>();
+        IncrementalProof liveProof = ((IncrementalProof) proofFactory.apply(localResult::set))
+                .inSlots(context.selection().slots());
+        Proof proof = options.comparesPaused()
+                ? () -> liveProof.verifyAll(listener::step, context::nowNanos)
+                : (Proof) liveProof;
+        CutOverFollowers followers = new CutOverFollowers(context, listener::step);
+        TargetHandOver handOver = new TargetHandOver(copy.leaseKeeper(), context, sourceUri());
+        try {
+            CutOver outcome;
+            if (context.options().member.index() == 0) {
+                CutOverRequest.Options resolved = checkAndResolve(options, liveProof, listener);
+                outcome = copy.runCutOver(
+                        new CutOverCoordinator(
+                                copy, handOver, followers, resolved, stopModeOf(resolved), proof, listener),
+                        handOver);
+            } else {
+                outcome = copy.runCutOver(
+                        new MemberCutOver(
+                                copy, handOver, stopModeOf(options), proof, listener::step, leader, localResult::get),
+                        handOver);
+            }
+            List<VerifyResult> results = new ArrayList<>(followers.results());
+            Optional.ofNullable(localResult.get()).ifPresent(result -> results.add(0, result));
+            return new OrderedCutOver(sourceUri(), outcome, merge(results));
+        } catch (TopologyException e) {
+            throw new SyncException(
+                    "The two could not be compared: " + e.getMessage()
+                            + ". The source takes writes again, and the copy is unchanged",
+                    e);
+        }
+    }
+
+    private String sourceUri() {
+        return copy.source().deployment().toString();
+    }
+
+    private static WriteStopMode stopModeOf(CutOverRequest.Options resolved) {
+        return resolved.mayPause() ? WriteStopMode.PAUSE : WriteStopMode.ASK;
+    }
+
+    /** Checks that the cut-over can succeed. In the returned options, {@code mayPause} is true only if writes will really be paused. */
+    private CutOverRequest.Options checkAndResolve(
+            CutOverRequest.Options options, IncrementalProof liveProof, CutOverListener listener)
+            throws InterruptedException {
+        CopyContext context = copy.context();
+        boolean pauses;
+        try {
+            CutOverChecks checks = new CutOverChecks(copy.source(), context.target(), context.options());
+            pauses = options.mayPause() && !context.options().writesStopped && checks.canPause();
+            checks.requirePossible(pauses);
+            checks.requireComparisonPermissions(liveProof.sourceLogin(), liveProof.targetLogin());
+        } catch (OperatorNeededException e) {
+            throw e.toApiException();
+        }
+        if (!pauses) {
+            listener.step("The source " + (options.mayPause() ? "cannot pause writes" : "will not be paused")
+                    + ", so you will be told when to stop the writers. Keep them running until then.");
+        }
+        return new CutOverRequest.Options(options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod());
+    }
+
+    /** Merges the comparison results of several members. */
+    static VerifyResult merge(List<VerifyResult> results) {
+        if (results.isEmpty()) {
+            throw new IllegalStateException("A cut-over has ended without a comparison");
+        }
+        return new VerifyResult(
+                total(results, VerifyResult::keys),
+                total(results, VerifyResult::differing),
+                total(results, VerifyResult::unsettled),
+                concat(results, VerifyResult::differences),
+                concat(results, VerifyResult::unsettledKeys),
+                concat(results, VerifyResult::functions),
+                concat(results, VerifyResult::doubts),
+                results.stream()
+                        .map(VerifyResult::elapsed)
+                        .max(Comparator.naturalOrder())
+                        .orElse(Duration.ZERO));
+    }
+
+    private static long total(List<VerifyResult> results, ToLongFunction<VerifyResult> count) {
+        return results.stream().mapToLong(count).sum();
+    }
+
+    private static <T> List<T> concat(List<VerifyResult> results, Function<VerifyResult, List<T>> items) {
+        return results.stream().flatMap(result -> items.apply(result).stream()).toList();
+    }
+
+    @Override
+    public void throwIfFailed() {
+        copy.throwIfFailed();
+    }
+}

@@ -1,0 +1,348 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.OrderedCutOver;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.sink.CopyRegistry;
+import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.SlotAssignment;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends one {@link CutOverRequest} to a running copy through a key in its target. It keeps renewing the request, and relays the copy's
+ * status to a listener until the cut-over has ended. Confined to one thread.
+ */
+public final class CutOverRequestSender implements AutoCloseable {
+    /* The sender never simply exits: the cut-over could then succeed with nobody there to switch the application. It marks the request as
+     * cancelled, and waits for the final status. */
+
+    private static final long POLL_MILLIS = 25;
+    private static final Duration RENEW_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration ACCEPT_TIMEOUT = Duration.ofSeconds(15);
+    /** A failover or flush of the target may remove the status until the copy writes it again. */
+    private static final Duration MISSING_STATUS_TIMEOUT = Duration.ofSeconds(10);
+    /** The copy may have read the request just before it was cancelled. */
+    private static final Duration LATE_ACCEPT_WINDOW = Duration.ofSeconds(2);
+
+    private static final Duration TARGET_OUTAGE_TIMEOUT = Duration.ofMinutes(1);
+
+    /** A healthy copy writes its status several times a second. */
+    private static final Duration UNRESPONSIVE_AFTER = Duration.ofSeconds(3);
+
+    private final CutOverMailbox mailbox;
+    private final MetadataKeys metadataKeys;
+    private final CutOverListener listener;
+    private final LongSupplier nanoClock;
+
+    private Member recipient;
+    private volatile CutOverRequest request = new CutOverRequest(
+            "",
+            "",
+            new CutOverRequest.Options(Duration.ZERO, false, false, Duration.ZERO),
+            false,
+            MemberInstruction.INITIAL);
+    private volatile MemberInstruction instruction = MemberInstruction.INITIAL;
+    private volatile MemberInstruction.@Nullable Ack latestAck;
+
+    private volatile long statusWrittenNanos;
+
+    private long lastRenewalNanos;
+    /** When the request was sent or cancelled, or its status was last read. */
+    private long timeoutStartNanos;
+
+    private boolean isAccepted;
+    private boolean isInterrupted;
+    private boolean hasEnded;
+    private long linesShown;
+    private boolean stopPromptShown;
+    private boolean wasUnresponsive;
+
+    public CutOverRequestSender(
+            ServerAccess target, MetadataKeys metadataKeys, CutOverListener listener, LongSupplier nanoClock) {
+        this(target, metadataKeys, Member.ONLY, listener, nanoClock);
+    }
+
+    /**
+     * For requests from the leader of a shared copy to another process (member). Other threads may then call the package-private methods.
+     */
+    CutOverRequestSender(
+            ServerAccess target,
+            MetadataKeys metadataKeys,
+            Member recipient,
+            CutOverListener listener,
+            LongSupplier nanoClock) {
+        this.mailbox = new CutOverMailbox(target, metadataKeys, recipient);
+        this.recipient = recipient;
+        this.metadataKeys = metadataKeys;
+        this.listener = listener;
+        this.nanoClock = nanoClock;
+    }
+
+    /** Sends the request and waits for the outcome. An interrupt cancels it, unless the cut-over has already succeeded. */
+    public OrderedCutOver send(String id, CutOverRequest.Options options) throws InterruptedException {
+        try {
+            request = new CutOverRequest(id, findRecipientProcess(), options, false, instruction);
+        } catch (RetryLaterException e) {
+            throw new SyncException("The order could not be given: " + e.getMessage() + ". Try again", e);
+        }
+        timeoutStartNanos = nanoClock.getAsLong();
+        lastRenewalNanos = timeoutStartNanos - RENEW_INTERVAL.toNanos();
+        CutOverStatus finalStatus = awaitFinalStatus();
+        OrderedCutOver result = finalStatus.result();
+        if (isInterrupted && (result == null || !result.cutOver().done())) {
+            listener.step(finalStatus.failure() == null ? "The cut-over was called off." : finalStatus.failure() + ".");
+            throw new InterruptedException();
+        }
+        if (result == null) {
+            throw new SyncException(String.valueOf(finalStatus.failure()));
+        }
+        return result;
+    }
+
+    void setInstruction(MemberInstruction next) {
+        instruction = next;
+    }
+
+    /** Null while the member is not ready. */
+    MemberInstruction.@Nullable Ack latestAck() {
+        return latestAck;
+    }
+
+    boolean isUnresponsive() {
+        return hasElapsed(UNRESPONSIVE_AFTER, statusWrittenNanos);
+    }
+
+    boolean isCancelled() {
+        return request.isCancelled();
+    }
+
+    /** The process that holds the target's lease, or that of the member. */
+    private String findRecipientProcess() throws RetryLaterException, InterruptedException {
+        SlotAssignment assignment = recipient.isOnly() ? SlotAssignment.read(mailbox.connection(), metadataKeys) : null;
+        if (assignment != null) {
+            recipient = assignment.members().get(0);
+            for (Member member : assignment.members()) {
+                requireLeaseOwner(member);
+            }
+        }
+        if (!recipient.isOnly()) {
+            return requireLeaseOwner(recipient);
+        }
+        String owner = readLeaseOwner(recipient);
+        if (owner != null) {
+            return owner;
+        }
+        Optional<CutOverMark> mark = readCutOverMark();
+        List<String> otherCopies = CopyRegistry.read(mailbox.connection()).otherNames(metadataKeys);
+        String nameClause = metadataKeys.isNamed() ? " under the name '" + metadataKeys.name() + "'" : "";
+        String problem = "No sync copies to this target"
+                + (metadataKeys.isNamed() || otherCopies.isEmpty() ? nameClause : " without a name");
+        if (mark.isPresent()) {
+            throw new SyncException(problem + ": a cut-over has ended the copy already, at "
+                    + mark.get().time());
+        }
+        if (!otherCopies.isEmpty()) {
+            throw new SyncException(problem + ". It has the copies " + otherCopies + "; choose one with --copy-name");
+        }
+        throw new SyncException(problem + ". Start sync, leave it running, and give the order again with the same --to"
+                + (metadataKeys.isNamed() ? " and --copy-name" : ""));
+    }
+
+    private @Nullable String readLeaseOwner(Member member) throws RetryLaterException, InterruptedException {
+        return mailbox.connection()
+                .call("GET", metadataKeys.leaseOwnerKey(member))
+                .string();
+    }
+
+    private String requireLeaseOwner(Member member) throws RetryLaterException, InterruptedException {
+        String owner = readLeaseOwner(member);
+        if (owner == null) {
+            throw new SyncException("Member " + member + " of the copy does not run, and a cut-over needs all"
+                    + " members. No write was paused. Start it, and give the order again");
+        }
+        return owner;
+    }
+
+    private Optional<CutOverMark> readCutOverMark() throws RetryLaterException, InterruptedException {
+        return CutOverMark.latestOf(metadataKeys, CutOverMark.read(mailbox.connection()));
+    }
+
+    private CutOverStatus awaitFinalStatus() {
+        long lastContactNanos = nanoClock.getAsLong();
+        boolean isReachable = true;
+        while (true) {
+            try {
+                Thread.sleep(POLL_MILLIS);
+                CutOverStatus finalStatus = poll();
+                if (finalStatus != null) {
+                    return finalStatus;
+                }
+                lastContactNanos = nanoClock.getAsLong();
+                isReachable = true;
+            } catch (InterruptedException e) {
+                isInterrupted = true;
+                listener.step("Calling the cut-over off ...");
+                cancel();
+            } catch (RetryLaterException e) {
+                mailbox.close();
+                if (isReachable) {
+                    listener.step("Waiting for the target: " + e.getMessage());
+                }
+                isReachable = false;
+                timeoutStartNanos = nanoClock.getAsLong();
+                if (hasElapsed(TARGET_OUTAGE_TIMEOUT, lastContactNanos)) {
+                    throw new SyncException(
+                            "The target has not answered for a minute: " + e.getMessage() + ". Do not switch the"
+                                    + " application. The output of sync says how the cut-over has ended",
+                            e);
+                }
+            }
+        }
+    }
+
+    private void cancel() {
+        request = request.cancelled();
+        timeoutStartNanos = nanoClock.getAsLong();
+        lastRenewalNanos = timeoutStartNanos - RENEW_INTERVAL.toNanos();
+    }
+
+    /** Returns the final status; null while there is none. */
+    private @Nullable CutOverStatus poll() throws RetryLaterException, InterruptedException {
+        CutOverMailbox.ReceivedStatus received = mailbox.readStatus(request.id());
+        if (received != null) {
+            timeoutStartNanos = nanoClock.getAsLong();
+            isAccepted = true;
+            statusWrittenNanos = timeoutStartNanos - received.age().toNanos();
+            if (!received.status().isFinal()) {
+                latestAck = received.status().ack();
+            }
+            relayProgress(received.status());
+            if (received.status().isFinal()) {
+                hasEnded = true;
+                return adjustForAge(received.status(), received.age());
+            }
+            if (isUnresponsive() && !wasUnresponsive) {
+                listener.step("The " + request.recipient() + " has not reported for " + UNRESPONSIVE_AFTER.toSeconds()
+                        + " s. If it has died or hangs, a pause of the source ends within 10 s. Do not switch yet.");
+            }
+            wasUnresponsive = isUnresponsive();
+            if (recipient.index() > 0
+                    && request.isCancelled()
+                    && isUnresponsive()) { // it cannot end a cut-over by itself
+                return received.status().withFailure(missingStatusMessage());
+            }
+        } else if (isAccepted) {
+            if (hasElapsed(MISSING_STATUS_TIMEOUT, timeoutStartNanos)) {
+                return CutOverStatus.accepted(request.id()).withFailure(missingStatusMessage());
+            }
+        } else if (request.isCancelled()) {
+            if (hasElapsed(LATE_ACCEPT_WINDOW, timeoutStartNanos)) {
+                return CutOverStatus.accepted(request.id()).withFailure(notAcceptedMessage());
+            }
+        } else if (hasElapsed(ACCEPT_TIMEOUT, timeoutStartNanos)) {
+            cancel();
+        }
+        if (hasElapsed(RENEW_INTERVAL, lastRenewalNanos)
+                || request.instruction().sequence() != instruction.sequence()) {
+            renew();
+        }
+        return null;
+    }
+
+    private void renew() throws RetryLaterException, InterruptedException {
+        String owner = isAccepted ? null : readLeaseOwner(recipient);
+        request = owner == null ? request : request.withRecipient(owner); // a restarted sync may have taken over
+        request = request.withInstruction(instruction);
+        if (!mailbox.putRequest(request) && !isAccepted) {
+            throw new SyncException("Another order to cut over is under way. Follow it where it was given, or end it"
+                    + " there with Ctrl-C. If that command has died, its order ends within 10 s");
+        }
+        lastRenewalNanos = nanoClock.getAsLong();
+    }
+
+    private void relayProgress(CutOverStatus status) {
+        if (status.stopPromptLine() >= 0 && !stopPromptShown) {
+            relayLinesUpTo(status, status.stopPromptLine());
+            stopPromptShown = true;
+            if (!request.isCancelled() && status.failure() == null) {
+                listener.stopTheWriters();
+            }
+        }
+        relayLinesUpTo(status, status.totalLines());
+    }
+
+    private void relayLinesUpTo(CutOverStatus status, long endLine) {
+        status.linesBetween(linesShown, endLine).forEach(listener::step);
+        linesShown = Math.max(linesShown, endLine);
+    }
+
+    /**
+     * Deducts the status's age from the remaining write pause. The pause keeps running while the status is unread, and this process may
+     * have been suspended.
+     */
+    static CutOverStatus adjustForAge(CutOverStatus status, Duration age) {
+        OrderedCutOver result = status.result();
+        if (result == null || result.cutOver().held().isZero()) {
+            return status;
+        }
+        CutOver reported = result.cutOver();
+        if (age.compareTo(reported.held()) >= 0) {
+            return status.withFailure("The cut-over was done " + age.toSeconds() + " s ago, but this command learns of"
+                    + " it only now, and the source's pause has ended. Do not switch the application unless verify"
+                    + " finds both sides equal. Else start sync again, which says how to go on");
+        }
+        CutOver adjusted = new CutOver(
+                reported.done(), reported.paused().plus(age), reported.held().minus(age));
+        return status.withResult(new OrderedCutOver(result.source(), adjusted, result.verification()));
+    }
+
+    private String notAcceptedMessage() {
+        return isInterrupted
+                ? "The copy had not taken the order yet, and goes on"
+                : "The " + request.recipient() + " holds the target, but has not taken the order within "
+                        + ACCEPT_TIMEOUT.toSeconds()
+                        + " s. Nothing has changed. If it is starting, or has just died, try"
+                        + " again when sync runs. A sync with --cut-over or --until-caught-up takes no orders, nor does"
+                        + " an earlier release, or a program that does not call Sync.acceptOrders";
+    }
+
+    private String missingStatusMessage() throws RetryLaterException, InterruptedException {
+        boolean isMarked = readCutOverMark().isPresent();
+        return "The " + request.recipient() + " has stopped reporting on the cut-over: it has died, hangs, or cannot"
+                + " reach the target. Do not switch the application. "
+                + (isMarked
+                        ? "It had compared both sides and ended the copy, but the source may have taken writes since."
+                                + " Start sync again, which says how to go on"
+                        : "The source takes writes again. Give the order again when sync runs");
+    }
+
+    private boolean hasElapsed(Duration duration, long startNanos) {
+        return nanoClock.getAsLong() - startNanos >= duration.toNanos();
+    }
+
+    @Override
+    public void close() {
+        try {
+            if (hasEnded) {
+                mailbox.clear();
+            } else if (isAccepted) { // the listener has thrown, or the copy is unresponsive
+                mailbox.putRequest(request.cancelled());
+            }
+        } catch (RetryLaterException e) {
+            // Both keys expire.
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            mailbox.close();
+        }
+    }
+}

@@ -1,0 +1,47 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Shard;
+import java.util.Objects;
+
+/**
+ * Adds source-side problems to the progress of a live shard. A copy may miss writes although it has applied everything it received: the
+ * primary may be unreachable, or the application may write to another one.
+ */
+final class SourceHealth {
+
+    private SourceHealth() {}
+
+    static SyncProgress.Lane annotate(SyncProgress.Lane progress, ServerAccess source, AbandonmentWatcher abandonment) {
+        Shard shard = source.shard(progress.shard());
+        if (shard == null
+                || shard.slots().isEmpty()
+                || progress.phase() != SyncProgress.Phase.LIVE
+                || !progress.trouble().isEmpty()) {
+            return progress;
+        }
+        return new SyncProgress.Lane(
+                progress.shard(),
+                progress.phase(),
+                progress.snapshotBytes(),
+                progress.snapshotTotal(),
+                progress.keys(),
+                progress.applied(),
+                progress.written(),
+                progress.units(),
+                progress.lagMillis(),
+                findProblem(shard, abandonment));
+    }
+
+    /** Empty if there is none. */
+    private static String findProblem(Shard shard, AbandonmentWatcher abandonment) {
+        Node primary = shard.primary();
+        if (primary == null || !primary.reachable()) {
+            return "the source has no primary that answers";
+        }
+        return Objects.requireNonNullElse(abandonment.problem(), "");
+    }
+}

@@ -1,0 +1,335 @@
+package dev.lockstep.sync.internal.copy;
+
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.Canaries;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.LeaseKeeper;
+import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.SlotAssignment;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.topology.internal.KeySlot;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The last step of a cut-over: turns the target into an independent deployment by deleting the copy's metadata keys. It can leave a
+ * cut-over mark, which keeps a restarted copy from overwriting the target. Confined to one thread at a time.
+ */
+final class TargetHandOver implements AutoCloseable {
+    /* The shards' progress records are deleted first, on the replicas too. Without them the other metadata is meaningless, and a restarted
+     * copy begins with a full copy. In the opposite order, a crash in between would leave records without their per-slot checkpoints, and
+     * the next process would apply commands twice.
+     *
+     * The target may lose its data during or after the comparison. So the canaries (marker keys that vanish with the data) are checked
+     * before the records are deleted. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(TargetHandOver.class);
+    private static final int MAX_ATTEMPTS = 3;
+
+    private final LeaseKeeper leaseKeeper;
+    private final CopyContext context;
+    private final @Nullable String sourceForMark;
+    /** The cut-over mark, once it may have been written; otherwise null. */
+    private @Nullable CutOverMark mark;
+
+    private @Nullable TargetNodes connections;
+    private boolean recordsMayBeGone;
+    private boolean markRemovalFailed;
+
+    /** Whether the records are deleted, and deletion of the other metadata keys has not been attempted yet. */
+    private boolean cleanUpPending;
+
+    /** @param sourceForMark the source that a mark in the target shall name; null to leave no mark */
+    TargetHandOver(LeaseKeeper leaseKeeper, CopyContext context, @Nullable String sourceForMark) {
+        this.sourceForMark = sourceForMark;
+        this.leaseKeeper = leaseKeeper;
+        this.context = context;
+    }
+
+    @FunctionalInterface
+    private interface Step {
+        void run(TargetNodes primaries) throws RetryLaterException, InterruptedException;
+    }
+
+    /** Whether a {@link CutOverRequest} started the cut-over. Only those leave a mark. */
+    boolean isRemotelyRequested() {
+        return sourceForMark != null;
+    }
+
+    /** Connects now, so that the pause need not wait for it. */
+    void connect() throws InterruptedException {
+        try {
+            withRetries(1, primaries -> {});
+        } catch (RetryLaterException e) {
+            // The next step connects again, and reports a lasting failure.
+        }
+    }
+
+    /** Waits for the target's replicas, so that a failover from now on loses nothing. */
+    void awaitReplicas() throws InterruptedException {
+        try {
+            withRetries(1, primaries -> ReplicaWait.create(primaries, context).await());
+        } catch (RetryLaterException e) {
+            throw new SyncException(
+                    "The target holds everything, but a failover there could still lose some of it: " + e.getMessage()
+                            + ". The source takes writes again, and the copy is unchanged; try again",
+                    e);
+        }
+    }
+
+    /**
+     * Deletes the shards' records. From then on the application may write to the target.
+     *
+     * @param shardNumbers the records that must exist
+     * @param proof the comparison, which is repeated if an attempt fails halfway
+     * @param checkPause throws if the source may have accepted a write
+     */
+    void removeRecords(List<Integer> shardNumbers, Proof proof, Runnable checkPause) throws InterruptedException {
+        try {
+            withRetries(MAX_ATTEMPTS, primaries -> {
+                context.fence().fenceClosedWriters(primaries); // a late write would overwrite the application's
+                checkPause.run();
+                ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+                if (!recordsMayBeGone) {
+                    checkRecords(shardNumbers, primaries);
+                } else if (!isStillEqual(proof)) { // the records, which would show a flush of the target, may be gone
+                    throw targetLostData();
+                }
+                recordsMayBeGone = true;
+                context.lease().membership().setOutlivesAssignment(true);
+                deleteRecords(primaries.recordsConnection());
+                // a member that considers the cut-over failed must not resume writing
+                if (context.options().assignment != null) {
+                    context.fence().fenceFormerWriters(primaries);
+                }
+                replicaWait.await();
+            });
+        } catch (RetryLaterException e) {
+            throw removalFailed(e);
+        }
+        cleanUpPending = true;
+    }
+
+    /** The check that each other process of a shared copy makes before the leader deletes the records. */
+    void requireNothingLost(List<Integer> shardNumbers) throws InterruptedException {
+        try {
+            withRetries(MAX_ATTEMPTS, primaries -> {
+                context.fence().fenceClosedWriters(primaries);
+                checkRecords(shardNumbers, primaries);
+            });
+        } catch (RetryLaterException e) {
+            throw new SyncException("The target could not be checked: " + e.getMessage() + ". Give the order again", e);
+        }
+    }
+
+    /** In one transaction with the mark, since a copy that finds neither would overwrite the target. */
+    private void deleteRecords(ServerConnection node) throws RetryLaterException, InterruptedException {
+        RespCommand delete = RespCommand.of(
+                "DEL",
+                context.metadataKeys().recordsKey(),
+                context.metadataKeys().slotAssignmentKey());
+        if (sourceForMark == null) {
+            node.call(delete);
+            return;
+        }
+        Instant now = Instant.ofEpochSecond(context.wallClockMillis().getAsLong() / 1_000);
+        CutOverMark writtenMark =
+                new CutOverMark(context.selection(), now, context.metadataKeys().name(), sourceForMark);
+        mark = writtenMark;
+        node.callInTransaction(writtenMark.writeCommand(), delete);
+    }
+
+    /** After a failure, the application stays with the source, so the target must accept a new copy. */
+    void removeMark() {
+        CutOverMark writtenMark = mark;
+        if (writtenMark == null) {
+            return;
+        }
+        boolean interrupted = Thread.interrupted();
+        try {
+            withRetries(MAX_ATTEMPTS, primaries -> primaries.recordsConnection().call(writtenMark.deleteCommand()));
+        } catch (RetryLaterException | RuntimeException | InterruptedException e) {
+            interrupted |= e instanceof InterruptedException;
+            markRemovalFailed = true;
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** What the user has to do if the copy has ended with a failed cut-over. */
+    String recoveryAdvice() {
+        return mark != null && markRemovalFailed
+                ? "The target may still have the cut-over's mark, so start sync again with --overwrite-cut-over "
+                        + mark.time()
+                : "Start sync again";
+    }
+
+    private SyncException removalFailed(RetryLaterException cause) {
+        return new SyncException(
+                "The target holds everything, but its keys "
+                        + context.metadataKeys().prefix() + "* could not be removed: " + cause.getMessage()
+                        + ". The source takes writes again; start the copy again",
+                cause);
+    }
+
+    private static boolean isStillEqual(Proof proof) throws InterruptedException {
+        try {
+            return proof.holds();
+        } catch (SyncException e) { // its text would say that the copy is unchanged
+            throw new SyncException(
+                    "The target failed while the copy's keys were removed, and could not be compared again. The"
+                            + " source takes writes again; start the copy again",
+                    e);
+        }
+    }
+
+    /** Deletes all other metadata keys. Temporary keys do not outlast their transaction. */
+    void removeRemainingMetadata() throws InterruptedException {
+        try {
+            unlinkMetadataKeys();
+        } catch (RetryLaterException e) {
+            throw removalFailed(e);
+        }
+    }
+
+    private void unlinkMetadataKeys() throws RetryLaterException, InterruptedException {
+        cleanUpPending = false;
+        withRetries(MAX_ATTEMPTS, primaries -> {
+            ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+            ServerConnection metadataNode = primaries.recordsConnection();
+            List<CompletableFuture<Reply>> replies = new ArrayList<>();
+            replies.add(metadataNode.send(
+                    RespCommand.of("UNLINK", context.metadataKeys().suspectKeysKey())));
+            for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
+                replies.add(primaries
+                        .nodeOf(slot)
+                        .connection()
+                        .send(RespCommand.of(
+                                "UNLINK",
+                                context.metadataKeys().checkpointKey(slot),
+                                context.metadataKeys().waitMarkerKey(slot))));
+            }
+            for (CompletableFuture<Reply> reply : replies) {
+                metadataNode.await(reply, RespCommand.of("UNLINK"));
+            }
+            context.fence().revokeAllPermits(primaries);
+            leaseKeeper.stopRenewing(); // or it would take the missing lease for a loss
+            context.lease().registry().unregister(metadataNode);
+            metadataNode.call(
+                    "DEL",
+                    context.metadataKeys().leaseOwnerKey(),
+                    context.metadataKeys().leaseEpochKey());
+            SlotAssignment assignment = context.options().assignment;
+            if (assignment != null) {
+                metadataNode.call(context.lease().membership().deleteLeasesCommand(assignment));
+            }
+            replicaWait.await();
+        });
+    }
+
+    private void withRetries(int attempts, Step step) throws RetryLaterException, InterruptedException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                step.run(primaries());
+                return;
+            } catch (RetryLaterException e) {
+                disconnect();
+                if (attempt == attempts) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private TargetNodes primaries() throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = connections;
+        if (primaries != null) {
+            try {
+                primaries.throwIfFailed();
+                return primaries;
+            } catch (RetryLaterException e) { // a server may close an idle connection
+                disconnect();
+            }
+        }
+        primaries = context.connect();
+        connections = primaries;
+        return primaries;
+    }
+
+    /** Checks that the target is the one that was copied to, and has lost nothing since. */
+    private static void checkRecords(List<Integer> shardNumbers, TargetNodes primaries)
+            throws RetryLaterException, InterruptedException {
+        Map<Integer, ShardRecord> stored = new HashMap<>();
+        new TargetStore(primaries)
+                .readCopyRecord()
+                .shards()
+                .forEach(shardRecord -> stored.put(shardRecord.shardNumber(), shardRecord));
+        for (int shardNumber : shardNumbers) {
+            ShardRecord record = stored.get(shardNumber);
+            if (record == null || record.phase() != ShardRecord.Phase.LIVE) {
+                throw targetLostData();
+            }
+            try {
+                if (!new Canaries(primaries, record).check().equals(record)) {
+                    throw targetLostData(); // a server has lost its latest writes
+                }
+            } catch (DivergenceException e) {
+                throw targetLostData();
+            }
+        }
+    }
+
+    private static SyncException targetLostData() {
+        return new SyncException(
+                "The target was emptied after it was compared, or a server of it has come back without its"
+                        + " data; expected all that the copy has written there. The source takes writes again; start the copy again");
+    }
+
+    /** Deletes the remaining metadata keys, if the cut-over deferred that to keep its pause short. */
+    @Override
+    public void close() {
+        try {
+            if (cleanUpPending) {
+                unlinkMetadataKeys();
+            }
+        } catch (RetryLaterException | RuntimeException e) {
+            warnOfLeftoverKeys(String.valueOf(e.getMessage()));
+        } catch (InterruptedException e) {
+            warnOfLeftoverKeys("it was interrupted");
+            Thread.currentThread().interrupt();
+        } finally {
+            disconnect();
+        }
+    }
+
+    private void warnOfLeftoverKeys(String cause) {
+        LOG.warn(
+                "The target may still have keys {}*, which are no longer used; delete them. Their removal failed: {}",
+                context.metadataKeys().prefix(),
+                cause);
+    }
+
+    private void disconnect() {
+        if (connections != null) {
+            connections.close();
+            connections = null;
+        }
+    }
+}

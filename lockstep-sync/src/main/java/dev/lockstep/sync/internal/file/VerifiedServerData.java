@@ -1,0 +1,249 @@
+package dev.lockstep.sync.internal.file;
+
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.failure.StreamStopsException;
+import dev.lockstep.sync.internal.rdb.RdbSplitter;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.zip.ZipException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Verifies one server's RDB and AOF files by reading them to their end or first damage, and keeps the intact parts open for loading.
+ * Confined to one thread.
+ */
+public final class VerifiedServerData implements AutoCloseable {
+    /* Later passes stop where this one did, so they ignore whatever a running server appends. */
+
+    /** So many hexadecimal digits end a diskless transfer. {@code redis-cli --rdb -} cannot cut them off. */
+    private static final int EOF_MARK_LENGTH = 40;
+
+    private final ServerFiles server;
+    private final List<DataFile> opened = new ArrayList<>();
+    private final List<VerifiedFile> files = new ArrayList<>();
+    private final Set<String> warnings = new LinkedHashSet<>();
+    private @Nullable Damage damage;
+    private long keyCount;
+    private long commandCount;
+    private long intactBytes;
+    private long maxCommandBytes;
+
+    /** Receives the progress of the read. */
+    public interface Progress {
+        void onBytesRead(long bytes) throws InterruptedException;
+
+        /** Reports how many bytes of one command or transaction are on the heap, before more are read. */
+        default void onBuffered(long bytes) throws InterruptedException {}
+    }
+
+    public VerifiedServerData(ServerFiles server) {
+        this.server = server;
+    }
+
+    /** @throws OperatorNeededException if a file is not a server's, may not be read, or has a command that exceeds the heap */
+    public void verify(Progress progress) throws InterruptedException {
+        for (ServerFiles.Part part : server.parts()) {
+            try {
+                DataFile file = DataFile.openOrCompressed(part.path());
+                opened.add(file);
+                if (part.sha256() != null) {
+                    file.startHash();
+                }
+                new FileVerifier(file, part, progress).run();
+                file.freeCursors();
+            } catch (NoSuchFileException e) {
+                recordDamage(part, 0, "it is missing, although " + server.name() + " names it");
+            } catch (IOException e) {
+                throw DataFile.readFailure(part.path(), e);
+            }
+            if (damage != null) {
+                return;
+            }
+        }
+    }
+
+    private void recordDamage(ServerFiles.Part part, long position, String description) {
+        damage = new Damage(
+                part.path(),
+                position,
+                description,
+                server.parts().size() - 1 - server.parts().indexOf(part));
+    }
+
+    public ServerFiles server() {
+        return server;
+    }
+
+    public List<VerifiedFile> files() {
+        return files;
+    }
+
+    /** Null if all files are whole. */
+    public @Nullable Damage damage() {
+        return damage;
+    }
+
+    public Set<String> warnings() {
+        return warnings;
+    }
+
+    /** How many keys its snapshots have. */
+    public long keyCount() {
+        return keyCount;
+    }
+
+    public long commandCount() {
+        return commandCount;
+    }
+
+    /** The bytes of its largest command or transaction. */
+    public long maxCommandBytes() {
+        return maxCommandBytes;
+    }
+
+    /** The uncompressed size of the intact data. */
+    public long intactBytes() {
+        return intactBytes;
+    }
+
+    @Override
+    public void close() {
+        for (DataFile file : opened) {
+            try {
+                file.close();
+            } catch (IOException e) {
+                // nothing was written to it
+            }
+        }
+    }
+
+    /** Verifies one file. */
+    private final class FileVerifier {
+        private final DataFile file;
+        private final ServerFiles.Part part;
+        private final Progress progress;
+        private long snapshotEnd;
+        private boolean isSnapshotComplete;
+        private long intactEnd;
+
+        FileVerifier(DataFile file, ServerFiles.Part part, Progress progress) {
+            this.file = file;
+            this.part = part;
+            this.progress = progress;
+        }
+
+        void run() throws IOException, InterruptedException {
+            try {
+                if (FileKind.isSnapshot(file, server.name().equals(part.path()))) {
+                    readSnapshot();
+                }
+                if (damage == null && !endsWithPadding()) {
+                    readCommandsWithinHeap();
+                }
+                if (damage == null && part.sha256() != null) {
+                    verifyChecksum();
+                }
+            } catch (ZipException e) {
+                recordDamage(part, intactEnd, "gzip says: " + e.getMessage());
+            }
+            files.add(new VerifiedFile(file, snapshotEnd, isSnapshotComplete, intactEnd));
+        }
+
+        private void readSnapshot() throws IOException, InterruptedException {
+            RdbSplitter splitter = new RdbSplitter(file);
+            try {
+                for (RdbSplitter.Item item = null; item != RdbSplitter.Item.END; ) {
+                    item = splitter.next();
+                    keyCount += item == RdbSplitter.Item.KEY ? 1 : 0;
+                    snapshotEnd = splitter.position();
+                    advance(snapshotEnd);
+                }
+                isSnapshotComplete = true;
+            } catch (OperatorNeededException e) {
+                recordDamage(part, intactEnd, e.reason());
+            } catch (SlotsMovedException e) {
+                throw new OperatorNeededException(
+                        part.path() + " was saved while whole slots were on their way to its server. Save it again", e);
+            }
+        }
+
+        /** A server ignores what follows a snapshot that is a file of its own, such as the mark of a diskless transfer. */
+        private boolean endsWithPadding() throws IOException {
+            if (!isSnapshotComplete) {
+                return false;
+            }
+            String next = new String(file.readBytes(intactEnd, EOF_MARK_LENGTH + 1), StandardCharsets.ISO_8859_1);
+            if (next.matches("[0-9a-f]{" + EOF_MARK_LENGTH + "}")) {
+                return true;
+            }
+            // Under another name it may be an append-only file, whose first command is damaged.
+            if (next.isEmpty()
+                    || next.startsWith("*")
+                    || next.startsWith("#")
+                    || !String.valueOf(part.path()).matches("(?is).*\\.rdb(\\.gz)?")) {
+                return false;
+            }
+            warnings.add(part.path() + " has more bytes after its snapshot, which ends at byte " + intactEnd
+                    + ". They are ignored, as a server would ignore them");
+            return true;
+        }
+
+        private void readCommandsWithinHeap() throws IOException, InterruptedException {
+            try {
+                readCommands();
+            } catch (OutOfMemoryError e) {
+                if (part.sha256() != null) {
+                    verifyChecksum(); // a damaged length looks like a large command
+                }
+                if (damage == null) {
+                    throw file.exceedsHeap(intactEnd, e);
+                }
+            }
+        }
+
+        private void readCommands() throws IOException, InterruptedException {
+            CommandStream stream =
+                    file.commands(intactEnd, part.length(), position -> progress.onBuffered(position - intactEnd));
+            try {
+                for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
+                    commandCount += unit.commandCount();
+                    maxCommandBytes = Math.max(maxCommandBytes, unit.endOffset() - intactEnd);
+                    advance(unit.endOffset());
+                }
+            } catch (StreamStopsException e) {
+                recordDamage(part, intactEnd, "byte " + e.offset() + " has " + e.reason());
+                return;
+            }
+            if (stream.hasPartialUnit()) {
+                recordDamage(part, intactEnd, "it ends within a command or a transaction, as after a crash");
+            } else if (part.length() != ServerFiles.Part.WHOLE && intactEnd < part.length()) {
+                recordDamage(part, intactEnd, "it ends there; expected " + part.length() + " bytes");
+            }
+        }
+
+        private void verifyChecksum() throws IOException {
+            String actual = file.sha256();
+            if (!actual.equalsIgnoreCase(part.sha256())) {
+                recordDamage(
+                        part,
+                        intactEnd,
+                        "its SHA-256 is " + actual + ", and the manifest says " + part.sha256()
+                                + ", so any of its bytes may be wrong or missing");
+            }
+        }
+
+        private void advance(long to) throws InterruptedException {
+            intactBytes += to - intactEnd;
+            progress.onBytesRead(to - intactEnd);
+            intactEnd = to;
+        }
+    }
+}

@@ -1,0 +1,72 @@
+package dev.lockstep.sync.internal.keywise;
+
+import dev.lockstep.sync.internal.server.RateLimiter;
+import dev.lockstep.sync.internal.server.RoundTripTime;
+import dev.lockstep.sync.internal.sink.Throttle;
+import java.util.concurrent.TimeUnit;
+
+/** Applies the user's rate limit to the reads of a key-by-key copy, and adapts the batch size. Confined to one thread. */
+final class BatchPacer {
+
+    /* Large batches hide the round trips to a distant site. Under a low rate limit they would cause bursts and long pauses, in which
+     * the session checks nothing. So a batch shrinks after a long wait for the rate limit, but never because the servers are slow. */
+
+    private static final int INITIAL_LIMITED_BATCH_SIZE = 8;
+    private static final int LOW_LATENCY_BATCH_SIZE = 2_000;
+    private static final int LOW_LATENCY_CHUNK_SIZE = 512;
+    private static final long MAX_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+    private final Throttle throttle;
+    private final int maxBatchSize;
+    private final int chunkSize;
+    private int batchSize;
+    private long waitedNanos;
+
+    /** @param isLimited whether the user has set a rate */
+    BatchPacer(Throttle throttle, boolean isLimited, RoundTripTime rtt) {
+        this.throttle = throttle;
+        this.maxBatchSize = rtt.scaleBatchSize(LOW_LATENCY_BATCH_SIZE);
+        this.chunkSize = isLimited ? maxBatchSize : LOW_LATENCY_CHUNK_SIZE * (int) (1 + rtt.millis());
+        this.batchSize = isLimited ? INITIAL_LIMITED_BATCH_SIZE : LOW_LATENCY_BATCH_SIZE;
+    }
+
+    int batchSize() {
+        return batchSize;
+    }
+
+    /** How many keys of a batch are written together while the source reads the rest. Each chunk costs a round trip to the target. */
+    int chunkSize() {
+        return chunkSize;
+    }
+
+    /** Waits until so many keys may be read. */
+    void acquireKeys(int count) throws InterruptedException {
+        await(throttle.keys(), count);
+    }
+
+    /** Accounts for bytes that were read. */
+    void acquireBytes(long count) throws InterruptedException {
+        await(throttle.bytes(), count);
+    }
+
+    private void await(RateLimiter limiter, long count) throws InterruptedException {
+        if (count > 0) {
+            waitedNanos += limiter.reserve(0);
+            limiter.acquire(count);
+        }
+    }
+
+    /**
+     * Call this after each iteration of the worker's loop.
+     *
+     * @param wantsMore whether that iteration could have used a larger batch
+     */
+    void adjustBatchSize(boolean wantsMore) {
+        if (waitedNanos > MAX_WAIT_NANOS) {
+            batchSize = Math.max(1, batchSize / 2);
+        } else if (wantsMore) {
+            batchSize = Math.min(maxBatchSize, batchSize + batchSize / 2 + 1);
+        }
+        waitedNanos = 0;
+    }
+}

@@ -1,0 +1,233 @@
+package dev.lockstep.sync.internal.keywise;
+
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.keywise.CommandCounts.Unreported;
+import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.source.ChangeDetection;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+
+/**
+ * Finds the source keys that a key-by-key copy must read again. Change feeds (client tracking or keyspace notifications) add keys to the
+ * dirty-key queue, and command statistics reveal changes that feeds omit. After a <em>gap</em>, in which notifications may have been lost,
+ * it requests a <em>round</em>: a full scan of all keys. Serves one worker until it reconnects, and is confined to its thread.
+ */
+final class ChangeTracker implements AutoCloseable {
+
+    private enum FeedTrust {
+        /** The feeds may be switched off, or report only some commands. */
+        UNPROVEN,
+        TRUSTED,
+        /** There is no feed, or it has failed to report a change. */
+        NONE
+    }
+
+    /** After a flush, this many keys of each database are sampled to find one that survived. */
+    private static final int SAMPLE_KEYS = 100;
+
+    private final SourcePrimaries source;
+    private final Set<Integer> databases;
+    private final KeySelection selection;
+    private final FlushTracker flushes = new FlushTracker();
+    private final DirtyKeyQueue dirtyKeys;
+    private final SilentlyChangingKeys silentKeys;
+    private final RoundSchedule rounds;
+    private final ChangeDetection.Kind feedKind;
+    private final ServerAccess access;
+    private final Map<Primary, NodeFeeds> feeds = new LinkedHashMap<>();
+    private final boolean isFeedConfigVerified;
+    private final Map<Primary, CommandCounts> counts = new HashMap<>();
+    private FeedTrust trust;
+
+    /** @param databases the source's databases of which the target may have keys; the session adds to them */
+    ChangeTracker(
+            SourcePrimaries source,
+            ChangeDetection detection,
+            ServerAccess access,
+            WorkerPartition partition,
+            SilentlyChangingKeys silentKeys,
+            RoundSchedule rounds,
+            Set<Integer> databases) {
+        this.source = source;
+        this.databases = databases;
+        this.selection = partition.selection().withoutMapping();
+        this.dirtyKeys = partition.dirtyKeys();
+        this.access = access;
+        this.silentKeys = silentKeys;
+        this.rounds = rounds;
+        this.feedKind = detection.kind();
+        this.isFeedConfigVerified = detection.certain();
+        this.trust = feedKind == ChangeDetection.Kind.NONE
+                ? FeedTrust.NONE
+                : detection.certain() ? FeedTrust.TRUSTED : FeedTrust.UNPROVEN;
+    }
+
+    /** Adds feeds for newly connected primaries, and closes those of primaries that are no longer used. */
+    private void syncFeedsWithPrimaries() {
+        for (Primary primary : feedKind == ChangeDetection.Kind.NONE ? List.<Primary>of() : source.primaries()) {
+            feeds.computeIfAbsent(
+                    primary,
+                    ignored -> new NodeFeeds(
+                            listener -> feedKind.open(access, primary.address(), listener),
+                            dirtyKeys,
+                            flushes,
+                            selection));
+        }
+        if (feeds.size() > source.primaries().size()
+                || counts.size() > source.primaries().size()) {
+            for (Primary primary : List.copyOf(feeds.keySet())) {
+                if (!source.primaries().contains(primary)) {
+                    Objects.requireNonNull(feeds.remove(primary)).close();
+                }
+            }
+            counts.keySet().retainAll(source.primaries());
+        }
+    }
+
+    /** Replaces broken feeds, and requests a round if reports may be missing. */
+    void repairFeeds() throws RetryLaterException, InterruptedException {
+        syncFeedsWithPrimaries();
+        if (flushes.advance() && !flushesSparedCopiedDatabases()) {
+            rounds.onFlush();
+        }
+        boolean gap = false;
+        for (NodeFeeds node : feeds.values()) {
+            gap |= node.repair();
+        }
+        if (dirtyKeys.takeGap() || gap) {
+            rounds.onGap();
+        }
+    }
+
+    /** Whether the latest flushes have certainly emptied only databases that are not copied. A feed that fails here causes a gap. */
+    private boolean flushesSparedCopiedDatabases() throws RetryLaterException, InterruptedException {
+        if (!areFeedsTrusted()) {
+            return false;
+        }
+        List<List<DatabaseKey>> pages = new ArrayList<>();
+        for (Primary primary : source.primaries()) {
+            for (int database : databases) {
+                if (selection.hasDatabase(database)) {
+                    pages.add(new SourceScan(source, Map.of(primary, List.of(database)), KeySelection.ALL)
+                            .nextPage(SAMPLE_KEYS));
+                }
+            }
+        }
+        awaitFence();
+        return pages.stream().allMatch(page -> page.stream().anyMatch(key -> flushes.predatesFlush(key.name())));
+    }
+
+    /** Call it each second, after {@link #readCounters} has shown that the primaries answer. */
+    void pingFeeds() {
+        feeds.values().forEach(NodeFeeds::ping);
+    }
+
+    /**
+     * Reads the source's command statistics, and queues the keys that may have changed unreported. Returns whether functions may have
+     * changed.
+     */
+    boolean readCounters() throws RetryLaterException, InterruptedException {
+        if (!counts.keySet().containsAll(source.primaries())) {
+            repairFeeds(); // its feeds must be open before the round that a new primary causes
+        }
+        if (feedKind == ChangeDetection.Kind.EVENTS
+                && isFeedConfigVerified
+                && !source.executeOnAll(ChangeDetection.GET_SETTING).stream()
+                        .allMatch(ChangeDetection::sendsAllEvents)) {
+            throw new RetryLaterException("the source's notify-keyspace-events does not hold E and A any more");
+        }
+        List<Reply> infos = source.executeOnAll(CommandCounts.INFO);
+        Set<Unreported> unreported = new HashSet<>();
+        for (int i = 0; i < infos.size(); i++) {
+            CommandCounts current = CommandCounts.of(infos.get(i));
+            CommandCounts before = counts.put(source.primaries().get(i), current);
+            if (before != null) {
+                unreported.addAll(current.unreportedChangesSince(before, feedKind));
+            } else if (feedKind != ChangeDetection.Kind.NONE) {
+                unreported.add(Unreported.EVERYTHING);
+            }
+        }
+        if (unreported.contains(Unreported.EVERYTHING)) {
+            rounds.onGap();
+        } else if (unreported.contains(Unreported.FLUSH)) {
+            rounds.onFlush();
+        }
+        for (Unreported keyKind : List.of(Unreported.STREAMS, Unreported.HYPERLOGLOGS)) {
+            if (unreported.contains(keyKind) && !silentKeys.queueAllOfKind(keyKind, dirtyKeys)) {
+                rounds.request();
+            }
+        }
+        return unreported.contains(Unreported.FUNCTIONS);
+    }
+
+    /** A barrier: returns when every earlier change is in the dirty-key queue, or a round has been requested for it. */
+    void awaitNotifications() throws RetryLaterException, InterruptedException {
+        awaitFence();
+        repairFeeds();
+    }
+
+    private void awaitFence() throws InterruptedException {
+        feeds.values().forEach(NodeFeeds::beginFence);
+        for (NodeFeeds node : feeds.values()) {
+            node.awaitFence();
+        }
+    }
+
+    /** Publishes the current method of change detection to other threads. */
+    void publishTo(KeywiseProgress.WorkerProgress progress) {
+        progress.setDetection(
+                areFeedsTrusted() ? feedKind : ChangeDetection.Kind.NONE,
+                provablySeesAllChanges() && silentKeys.isComplete());
+    }
+
+    /** Whether the feeds are taken to report each change that their kind can report. */
+    boolean areFeedsTrusted() {
+        return trust == FeedTrust.TRUSTED;
+    }
+
+    /** Whether feeds and command counts together reveal every change. If not, only a round does. */
+    boolean seesAllChanges() {
+        return areFeedsTrusted() && counts.values().stream().allMatch(CommandCounts::areAvailable);
+    }
+
+    /** As {@link #seesAllChanges}, and the source's settings confirm it. Otherwise events may be on for some commands only. */
+    boolean provablySeesAllChanges() {
+        return isFeedConfigVerified && seesAllChanges();
+    }
+
+    /**
+     * Whether an unreported change, found by a round, proves the feeds unreliable. Without command counts, FLUSHDB or SWAPDB may have
+     * caused it.
+     */
+    boolean canAuditFeeds() {
+        return trust != FeedTrust.NONE
+                && rounds.hasCompleted(rounds.firstAfterGapOrFlush())
+                && counts.values().stream().allMatch(CommandCounts::areAvailable);
+    }
+
+    void distrustFeeds() {
+        trust = FeedTrust.NONE;
+    }
+
+    /** Call it when a complete round has found no unreported change. It trusts the feeds if every primary has reported some key. */
+    void trustFeeds() {
+        if (trust == FeedTrust.UNPROVEN && feeds.values().stream().allMatch(NodeFeeds::hasReportedKeys)) {
+            trust = FeedTrust.TRUSTED;
+        }
+    }
+
+    @Override
+    public void close() {
+        feeds.values().forEach(NodeFeeds::close);
+    }
+}

@@ -1,0 +1,149 @@
+package dev.lockstep.sync.internal.keywise;
+
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.keywise.DirtyKeyQueue.DirtyKey;
+import dev.lockstep.sync.internal.keywise.KeyCopier.LargeKeyMode;
+import dev.lockstep.sync.internal.keywise.KeyCopier.Outcome;
+import dev.lockstep.sync.internal.keywise.KeyCopier.ReadCost;
+import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.BiPredicate;
+
+/**
+ * Drains the {@link DirtyKeyQueue} of a key-by-key copy, and copies its keys to the target. Large keys are deferred until the
+ * {@link DumpBudget} allows another read. Serves one session (from connecting until the next failure), and is confined to one thread.
+ */
+final class DirtyKeyCopier {
+
+    private final SourcePrimaries source;
+    private final KeyCopier copier;
+    private final KeywiseCopier.SharedState setup;
+    private final CopyContext context;
+    private final DirtyKeyQueue dirtyKeys;
+    private final Set<Integer> databases;
+
+    /** @param databases the source's databases of which the target may have keys; this adds to them */
+    DirtyKeyCopier(
+            SourcePrimaries source,
+            KeyCopier copier,
+            KeywiseCopier.SharedState setup,
+            DirtyKeyQueue dirtyKeys,
+            Set<Integer> databases) {
+        this.source = source;
+        this.copier = copier;
+        this.setup = setup;
+        this.context = setup.context();
+        this.dirtyKeys = dirtyKeys;
+        this.databases = databases;
+    }
+
+    /**
+     * Copies the next batch, and returns how many queue entries it took.
+     *
+     * @param urgent whether large keys are read without deferral
+     * @param sequenceAtRoundEnd an entry up to this number may be for a key that the target had before the session, and that a client
+     *     deleted before a full scan could read it. For later entries, the target has only keys that this session wrote.
+     */
+    int copyBatch(int maxKeys, boolean urgent, long sequenceAtRoundEnd)
+            throws RetryLaterException, InterruptedException {
+        List<DirtyKey> taken = dirtyKeys.take(maxKeys);
+        List<DirtyKey> deferred = urgent ? dirtyKeys.takeDeferred(maxKeys, (key, bytes) -> true) : List.of();
+        if (taken.stream().anyMatch(entry -> entry.key().database() == DirtyKeyQueue.ANY_DATABASE)) {
+            source.databases().values().forEach(databases::addAll); // the change may have been a database's first
+        }
+        Map<DatabaseKey, DirtyKey> keys = resolveDatabases(taken);
+        keys.keySet()
+                .removeAll(copier.findUnchanged(sortedByDatabase(keys).stream()
+                        .filter(key -> entryOf(key, keys).suspected())
+                        .toList()));
+        deferred.forEach(entry -> keys.merge(entry.key(), entry, DirtyKey::merge));
+        keys.replaceAll((key, entry) -> entry.confirmed());
+        Outcome outcome = copier.copy(
+                sortedByDatabase(keys),
+                true,
+                urgent ? LargeKeyMode.READ : LargeKeyMode.DEFER,
+                key -> entryOf(key, keys).sequence() > sequenceAtRoundEnd);
+        outcome.unread().forEach(key -> dirtyKeys.postpone(key, keys.get(key)));
+        outcome.deferred().forEach((key, bytes) -> dirtyKeys.defer(entryOf(key, keys), bytes));
+        dirtyKeys.finishBatch();
+        return taken.size() + deferred.size();
+    }
+
+    /** Expands entries without a database to all known databases, and drops the keys that are not selected. */
+    private Map<DatabaseKey, DirtyKey> resolveDatabases(List<DirtyKey> taken) {
+        Map<DatabaseKey, DirtyKey> keys = new LinkedHashMap<>();
+        for (DirtyKey entry : taken) {
+            int reportedDatabase = entry.key().database();
+            for (int database : reportedDatabase == DirtyKeyQueue.ANY_DATABASE ? databases : Set.of(reportedDatabase)) {
+                DatabaseKey key = new DatabaseKey(database, entry.key().name());
+                if (context.selection().withoutMapping().selectsUserKey(key)) {
+                    keys.merge(key, entry.withKey(key), DirtyKey::merge);
+                }
+            }
+        }
+        return keys;
+    }
+
+    private static List<DatabaseKey> sortedByDatabase(Map<DatabaseKey, DirtyKey> keys) {
+        return keys.keySet().stream()
+                .sorted(Comparator.comparingInt(DatabaseKey::database))
+                .toList();
+    }
+
+    private static DirtyKey entryOf(DatabaseKey key, Map<DatabaseKey, DirtyKey> keys) {
+        return Objects.requireNonNull(keys.get(key));
+    }
+
+    /** Admits the large keys that may be read again at this moment, by their sizes. */
+    BiPredicate<DatabaseKey, Long> largeKeyAllowance() {
+        DumpBudget.Allowance allowance = setup.dumpBudget().allowance(context.nowNanos());
+        return (key, bytes) -> {
+            Primary owner = source.ownerOf(key);
+            return owner != null && allowance.admits(owner.shard(), bytes);
+        };
+    }
+
+    /** Copies the deferred large keys that the budget now admits, and warns of those that wait too long. */
+    void copyDeferred(int maxKeys) throws RetryLaterException, InterruptedException {
+        Map<DatabaseKey, DirtyKey> keys = resolveDatabases(dirtyKeys.takeDeferred(maxKeys, largeKeyAllowance()));
+        if (keys.isEmpty()) {
+            return;
+        }
+        Map<String, Long> cooldownEndByShard = new HashMap<>();
+        source.primaries()
+                .forEach(primary -> cooldownEndByShard.put(
+                        primary.shard(), setup.dumpBudget().cooldownEndNanos(primary.shard(), context.nowNanos())));
+        Outcome outcome = copyAndCharge(sortedByDatabase(keys), true);
+        // Confirmed, to force a full read: a summary does not show every change that a scan suspects.
+        outcome.unread()
+                .forEach(key -> dirtyKeys.postpone(key, entryOf(key, keys).confirmed()));
+        dirtyKeys.finishBatch();
+        for (ReadCost cost : outcome.costs()) {
+            long dirtySinceNanos = entryOf(cost.key(), keys).sinceNanos();
+            long waitedNanos = cost.differed()
+                    ? cooldownEndByShard.getOrDefault(cost.shard(), dirtySinceNanos) - dirtySinceNanos
+                    : 0;
+            String warning = setup.hotKeys()
+                    .onLargeKeyRead(cost.key(), cost.nanos(), waitedNanos, context.nowNanos() - dirtySinceNanos);
+            if (warning != null) {
+                setup.progress().warnHotKey(warning);
+            }
+        }
+    }
+
+    /** Copies keys that an {@link #largeKeyAllowance} has admitted. */
+    Outcome copyAndCharge(List<DatabaseKey> keys, boolean areDirty) throws RetryLaterException, InterruptedException {
+        long startNanos = context.nowNanos();
+        Outcome outcome = copier.copy(keys, areDirty, LargeKeyMode.MEASURE);
+        outcome.costs().forEach(cost -> setup.dumpBudget().charge(cost.shard(), cost.nanos(), startNanos));
+        return outcome;
+    }
+}

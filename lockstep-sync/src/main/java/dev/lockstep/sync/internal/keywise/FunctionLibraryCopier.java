@@ -1,0 +1,145 @@
+package dev.lockstep.sync.internal.keywise;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.SharedLibraries;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.topology.internal.ErrorCode;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes the target's function libraries equal to the source's in a key-by-key copy. Key notifications do not cover functions, so they are
+ * listed and compared. Thread-safe.
+ */
+final class FunctionLibraryCopier {
+
+    private static final RespCommand LIST = RespCommand.of("FUNCTION", "LIST", "WITHCODE");
+
+    private final List<WorkerPartition> partitions;
+    private final CopyContext context;
+
+    /** One worker at a time changes the target's libraries. */
+    private final ReentrantLock lock = new ReentrantLock();
+
+    /** What each worker has last seen at its primaries. Guarded by the lock. */
+    private final IdentityHashMap<WorkerPartition, Map<String, byte[]>> librariesByWorker = new IdentityHashMap<>();
+
+    FunctionLibraryCopier(List<WorkerPartition> partitions, CopyContext context) {
+        this.partitions = partitions;
+        this.context = context;
+    }
+
+    /** Reads the libraries at one worker's primaries. The target gets those of all workers, once each has read its own. */
+    void copy(WorkerPartition partition, SourcePrimaries source, TargetNodes target)
+            throws RetryLaterException, InterruptedException {
+        if (!context.selection().hasSourceSlot(0)) {
+            return; // the process that has slot 0 copies them
+        }
+        Map<String, byte[]> libraries = read(source);
+        lock.lockInterruptibly();
+        try {
+            librariesByWorker.compute(partition, (ignored, before) -> libraries);
+            if (librariesByWorker.size() == partitions.size()) {
+                Map<String, byte[]> wanted = new TreeMap<>();
+                partitions.forEach(
+                        other -> librariesByWorker.getOrDefault(other, Map.of()).forEach(wanted::putIfAbsent));
+                write(target, wanted);
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Null if the source does not show its libraries. */
+    private @Nullable Map<String, byte[]> read(SourcePrimaries source)
+            throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> wanted = new TreeMap<>();
+        for (Reply reply : source.executeOnAll(LIST)) {
+            if (reply instanceof Reply.Failure failure) {
+                if (failure.isTransient()) {
+                    throw new RetryLaterException("the source answered FUNCTION LIST with: " + failure.text());
+                }
+                if (failure.is(ErrorCode.NOPERM)) {
+                    context.warnings()
+                            .accept(
+                                    "Libraries of functions are not copied, because the source's user may not list them."
+                                            + " If the source has any, grant +function|list");
+                }
+                return null;
+            }
+            parseLibraries(reply).forEach(wanted::putIfAbsent);
+        }
+        return wanted;
+    }
+
+    private static void write(TargetNodes target, Map<String, byte[]> wanted)
+            throws RetryLaterException, InterruptedException {
+        for (ServerConnection node : target.connections()) {
+            // A target that lacks FUNCTION is an error only if the source has libraries.
+            Map<String, byte[]> present = parseLibraries(wanted.isEmpty() ? node.callOrError(LIST) : node.call(LIST));
+            if (target.metadataKeys().isNamed()) {
+                present.keySet().retainAll(wanted.keySet()); // the others may belong to other copies
+                for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
+                    if (!Arrays.equals(library.getValue(), present.get(library.getKey()))) {
+                        SharedLibraries.claimLibrary(target, library.getValue());
+                    }
+                }
+            }
+            makeEqual(node, present, wanted);
+        }
+    }
+
+    private static void makeEqual(ServerConnection node, Map<String, byte[]> present, Map<String, byte[]> wanted)
+            throws RetryLaterException, InterruptedException {
+        for (String name : present.keySet()) {
+            if (!wanted.containsKey(name)) {
+                node.call("FUNCTION", "DELETE", name);
+            }
+        }
+        Map<String, byte[]> refused = new TreeMap<>();
+        for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
+            if (!Arrays.equals(library.getValue(), present.get(library.getKey()))
+                    && node.callOrError(loadCommand(library.getValue())) instanceof Reply.Failure) {
+                refused.put(library.getKey(), library.getValue());
+            }
+        }
+        // A function may have moved between libraries, and the old version of the other library still holds its name.
+        for (String name : refused.keySet()) {
+            if (present.containsKey(name)) {
+                node.call("FUNCTION", "DELETE", name);
+            }
+        }
+        for (byte[] code : refused.values()) {
+            node.call(loadCommand(code));
+        }
+    }
+
+    private static RespCommand loadCommand(byte[] code) {
+        return RespCommand.of(ascii("FUNCTION"), ascii("LOAD"), ascii("REPLACE"), code);
+    }
+
+    /** The code of each library by its name. */
+    private static Map<String, byte[]> parseLibraries(Reply list) {
+        Map<String, byte[]> libraries = new HashMap<>();
+        for (Reply library : list.elements()) {
+            String name = library.field("library_name").string();
+            byte[] code = library.field("library_code").bytes();
+            if (name != null && code != null) {
+                libraries.put(name, code);
+            }
+        }
+        return libraries;
+    }
+}

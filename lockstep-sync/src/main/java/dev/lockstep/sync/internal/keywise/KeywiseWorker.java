@@ -1,0 +1,350 @@
+package dev.lockstep.sync.internal.keywise;
+
+import dev.lockstep.sync.internal.apply.ValueWriter;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.source.ChangeDetection;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The main loop of one worker of a key-by-key copy, from connecting until the next failure. Confined to one thread.
+ *
+ * <p>It copies the <em>dirty keys</em> that change feeds (client tracking or keyspace notifications) report, and runs <em>rounds</em>: full
+ * scans of both sides. A round is needed at the start and after a gap in the feeds. Otherwise slow rounds only audit the feeds. Repeated
+ * reads of large keys are deferred to protect the source, unless an urgent caller has stopped its writes.
+ */
+final class KeywiseWorker implements AutoCloseable {
+
+    /* Each iteration copies some dirty keys, and then gives the current round equal time, so neither starves. The feeds are opened and the
+     * command statistics read before the first round. So if that round's scan misses a key, a client wrote it later, and a feed or the
+     * statistics reveal it. */
+
+    private static final long SECOND_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long IDLE_WAIT_MILLIS = 20;
+
+    /** The wait for more dirty keys after a small batch, which saves round trips and repeated reads. */
+    private static final long LINGER_MILLIS = 5;
+
+    /** The pace of audit-only rounds, over all workers. */
+    private static final long AUDIT_NANOS_PER_KEY = SECOND_NANOS / 1_000;
+
+    private static final long AUDIT_STEP_NANOS = SECOND_NANOS / 10;
+
+    private final KeywiseCopier.SharedState setup;
+    private final CopyContext context;
+    private final SourcePrimaries source;
+    private final TargetNodes target;
+    private final DirtyKeyQueue dirtyKeys;
+    private final RoundSchedule rounds = new RoundSchedule();
+    private final WorkerPartition partition;
+    private final WorkerGroup group;
+    private final KeywiseProgress.WorkerProgress progress;
+    private final BatchPacer pacer;
+    private final ValueReader reader;
+
+    private final KeyCopier copier;
+    private final DirtyKeyCopier dirtyKeyCopier;
+
+    private final ChangeTracker changeTracker;
+    private final CatchUpRequests catchUpRequests;
+
+    /** The source's databases of which the target may have keys. */
+    private final Set<Integer> databases = new TreeSet<>();
+
+    private @Nullable ScanRound round;
+    private boolean roundWasRequested;
+    private boolean roundAuditsFeeds;
+    private long roundStartNanos;
+    private long lastRoundStartNanos;
+    /** The latest dirty-key sequence number when the first complete round after the latest gap or flush ended. */
+    private long sequenceAtRoundEnd;
+
+    private long lastStepNanos;
+    private long lastPollNanos;
+    private boolean distrustsFeeds;
+
+    /** Whether its first round has ended. */
+    private boolean live;
+
+    KeywiseWorker(
+            KeywiseCopier.SharedState setup,
+            WorkerGroup group,
+            WorkerPartition partition,
+            SourcePrimaries source,
+            TargetNodes target,
+            ChangeDetection detection,
+            Set<CompletableFuture<Void>> requests) {
+        this.setup = setup;
+        this.context = setup.context();
+        this.source = source;
+        this.target = target;
+        this.group = group;
+        this.partition = partition;
+        this.dirtyKeys = partition.dirtyKeys();
+        this.progress = setup.progress().forWorker(partition);
+        this.pacer = new BatchPacer(
+                setup.throttle(),
+                context.options().keysPerSecond > 0 || context.options().bytesPerSecond > 0,
+                source.maxRtt().max(target.roundTripTime()));
+        this.reader = new ValueReader(source);
+        SilentlyChangingKeys silentKeys =
+                new SilentlyChangingKeys(partition.fractionOf(setup.heapBytes() / 32), context.newHash());
+
+        this.copier = new KeyCopier(reader, new ValueWriter(target, context), setup, partition, silentKeys, pacer);
+        this.dirtyKeyCopier = new DirtyKeyCopier(source, copier, setup, dirtyKeys, databases);
+
+        this.changeTracker =
+                new ChangeTracker(source, detection, setup.source(), partition, silentKeys, rounds, databases);
+        this.catchUpRequests = new CatchUpRequests(requests, rounds, dirtyKeys, group::onWorkerCaughtUp);
+    }
+
+    /** Runs before each iteration, in addition to the checks of the worker's own connections. */
+    interface HealthCheck {
+        void run(long nowNanos) throws RetryLaterException;
+    }
+
+    /** Ends only by an exception. */
+    void run(HealthCheck check) throws RetryLaterException, InterruptedException {
+        distrustFeedsIfMissedChange();
+        changeTracker.repairFeeds();
+        pollSource();
+        lastRoundStartNanos = context.nowNanos();
+        publishProgress();
+        while (!Thread.interrupted()) {
+            check.run(context.nowNanos());
+            distrustFeedsIfMissedChange();
+            runIteration();
+        }
+        throw new InterruptedException();
+    }
+
+    void reportFailure() {
+        progress.setPhase(ShardRecord.Phase.DIVERGED, null);
+    }
+
+    /** Relies on rounds alone once the feeds have missed a change, for any worker and in any session. */
+    private void distrustFeedsIfMissedChange() {
+        if (!distrustsFeeds && setup.feedsMissedChange().get()) {
+            distrustsFeeds = true;
+            if (changeTracker.areFeedsTrusted()) {
+                rounds.onGap();
+            }
+            changeTracker.distrustFeeds();
+        }
+    }
+
+    private void runIteration() throws RetryLaterException, InterruptedException {
+        long startNanos = context.nowNanos();
+        context.lease().throwIfLost();
+        target.throwIfFailed();
+        source.checkConnections();
+
+        if (startNanos - lastPollNanos >= SECOND_NANOS) {
+            lastPollNanos = startNanos;
+            pollSource();
+            changeTracker.pingFeeds();
+        }
+        changeTracker.repairFeeds();
+        for (DatabaseKey key : context.repairRequests().take(partition.selection()::hasSourceSlot, pacer.batchSize())) {
+            copier.forceExpiryRewrite(key);
+            dirtyKeys.add(key);
+        }
+        startCatchUpRequests();
+        boolean urgent = catchUpRequests.isUrgent();
+        // The round's part of the large-key budget is reserved first, or constantly changing keys would leave it none.
+        BiPredicate<DatabaseKey, Long> roundMayRead =
+                urgent ? (key, bytes) -> true : dirtyKeyCopier.largeKeyAllowance();
+        List<DatabaseKey> dueLargeKeys =
+                round == null || (urgent && isAuditOnly()) ? List.of() : round.takeDeferred(roundMayRead);
+        int dirtyCount = dirtyKeyCopier.copyBatch(
+                pacer.batchSize(),
+                urgent,
+                rounds.hasCompleted(rounds.firstAfterGapOrFlush()) ? sequenceAtRoundEnd : Long.MAX_VALUE);
+        // With high latency, the rest of the iteration would add many round trips to a downtime that has just begun.
+        urgent = catchUpRequests.isUrgent();
+        if (!urgent) {
+            dirtyKeyCopier.copyDeferred(pacer.batchSize());
+        }
+        if (!dueLargeKeys.isEmpty()) {
+            handleRoundOutcome(
+                    urgent
+                            ? copier.copy(dueLargeKeys, false, KeyCopier.LargeKeyMode.READ)
+                            : dirtyKeyCopier.copyAndCharge(dueLargeKeys, false));
+        }
+        long deadlineNanos = context.nowNanos() + (context.nowNanos() - startNanos);
+        boolean stepped = advanceRound(urgent);
+        while (stepped && round != null && context.nowNanos() - deadlineNanos < 0) {
+            stepped = advanceRound(urgent);
+        }
+        publishProgress();
+        catchUpRequests.completeFulfilled();
+        boolean batchWasFull = dirtyCount >= pacer.batchSize();
+        pacer.adjustBatchSize(batchWasFull || stepped);
+        if (dirtyCount == 0 && !stepped) {
+            dirtyKeys.await(catchUpRequests.isEmpty() ? IDLE_WAIT_MILLIS : 1);
+        } else if (!batchWasFull && !stepped && catchUpRequests.isEmpty()) {
+            Thread.sleep(LINGER_MILLIS);
+        }
+    }
+
+    private void pollSource() throws RetryLaterException, InterruptedException {
+        source.refreshSlots();
+        if (changeTracker.readCounters()) {
+            group.functions().copy(partition, source, target);
+        }
+    }
+
+    private void startCatchUpRequests() throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Void>> newRequests = catchUpRequests.unstarted();
+        if (!newRequests.isEmpty()) {
+            changeTracker.awaitNotifications();
+            pollSource();
+            if (!changeTracker.provablySeesAllChanges()) {
+                rounds.request();
+            }
+            catchUpRequests.start(newRequests);
+            catchUpRequests.completeFulfilled(); // so that they do not wait for keys that become dirty from here on
+        }
+    }
+
+    /**
+     * Takes a step of the round that is due. Returns whether the next one should follow at once.
+     *
+     * @param urgent whether a caller waits who has stopped the source's writes
+     */
+    private boolean advanceRound(boolean urgent) throws RetryLaterException, InterruptedException {
+        long nowNanos = context.nowNanos();
+        if (round != null && !roundWasRequested && rounds.hasOpenRequest()) {
+            round = null; // only a round that begins after a request fulfils it
+        }
+        if (round == null
+                && (!urgent || rounds.hasOpenRequest())
+                && rounds.isDue(
+                        nowNanos,
+                        changeTracker.areFeedsTrusted()
+                                ? context.options().checkInterval.toNanos()
+                                : SECOND_NANOS)) {
+            beginRound();
+        }
+        ScanRound current = round;
+        boolean auditOnly = isAuditOnly();
+        long auditNanosPerKey = AUDIT_NANOS_PER_KEY * group.size();
+        if (current == null
+                || (auditOnly && (urgent || nowNanos - lastStepNanos < Math.max(AUDIT_STEP_NANOS, auditNanosPerKey)))) {
+            return false;
+        }
+        long maxKeys = auditOnly
+                ? Math.min(pacer.batchSize(), Math.min(SECOND_NANOS, nowNanos - lastStepNanos) / auditNanosPerKey)
+                : pacer.batchSize();
+        lastStepNanos = nowNanos;
+        List<DatabaseKey> keys = current.nextKeys((int) maxKeys);
+        keys.forEach(key -> databases.add(key.database()));
+        KeyCopier.Outcome outcome =
+                copier.copy(keys, false, live && !urgent ? KeyCopier.LargeKeyMode.DEFER : KeyCopier.LargeKeyMode.READ);
+        if (roundAuditsFeeds || changeTracker.areFeedsTrusted()) {
+            current.defer(outcome.deferred());
+        } else { // all other keys lag by a round, so it must not wait for these
+            outcome.deferred().forEach((key, bytes) -> dirtyKeys.deferSuspected(key, bytes, lastRoundStartNanos));
+        }
+        handleRoundOutcome(outcome);
+        if (current.isDone()) {
+            // The round misses a key that is renamed or flushed meanwhile, so callers must wait for that too.
+            changeTracker.awaitNotifications();
+            pollSource();
+            endRound(current.visitedAllKeys(changeTracker.areFeedsTrusted()));
+        }
+        return !auditOnly && !current.isWaitingForDeferred();
+    }
+
+    private boolean isAuditOnly() {
+        return !roundWasRequested && changeTracker.seesAllChanges();
+    }
+
+    private void handleRoundOutcome(KeyCopier.Outcome outcome) throws RetryLaterException, InterruptedException {
+        outcome.unread().forEach(key -> dirtyKeys.postpone(key, null));
+        auditFeeds(outcome.changed());
+    }
+
+    private void beginRound() throws RetryLaterException, InterruptedException {
+        if (!source.unneeded().isEmpty()) {
+            changeTracker.awaitNotifications(); // their last reports still count
+            pollSource();
+            source.unneeded().forEach(source::disconnect);
+            changeTracker.repairFeeds();
+        }
+        roundWasRequested = rounds.hasOpenRequest();
+        roundAuditsFeeds = changeTracker.canAuditFeeds();
+        roundStartNanos = context.nowNanos();
+        rounds.onRoundStart();
+        group.functions().copy(partition, source, target);
+        round = new ScanRound(source, reader, target, partition.selection(), pacer, databases);
+    }
+
+    /** Checks that the feeds have reported the changes that a round has just found. No dirty key may have been taken since. */
+    private void auditFeeds(List<DatabaseKey> changed) throws RetryLaterException, InterruptedException {
+        if (!roundAuditsFeeds || changed.stream().allMatch(dirtyKeys::contains)) {
+            return;
+        }
+        changeTracker.awaitNotifications();
+        pollSource();
+        Optional<DatabaseKey> unreported =
+                changed.stream().filter(key -> !dirtyKeys.contains(key)).findFirst();
+        changeTracker.repairFeeds(); // the dirty-key queue may just have overflowed
+        roundAuditsFeeds = changeTracker.canAuditFeeds();
+        if (roundAuditsFeeds && unreported.isPresent()) {
+            roundAuditsFeeds = false;
+            if (changeTracker.areFeedsTrusted()) {
+                if (!setup.feedsMissedChange().getAndSet(true)) {
+                    setup.progress().warnUnreportedChange(unreported.get());
+                }
+                rounds.onGap();
+            }
+            changeTracker.distrustFeeds();
+        }
+    }
+
+    private void endRound(boolean visitedAllKeys) throws RetryLaterException, InterruptedException {
+        round = null;
+        lastRoundStartNanos = roundStartNanos;
+        boolean hadCompleted = rounds.hasCompleted(rounds.firstAfterGapOrFlush());
+        rounds.onRoundEnd(visitedAllKeys, context.nowNanos());
+        sequenceAtRoundEnd = hadCompleted ? sequenceAtRoundEnd : dirtyKeys.latestSequence();
+        if (visitedAllKeys && roundAuditsFeeds && changeTracker.canAuditFeeds()) {
+            changeTracker.trustFeeds();
+        }
+        if (!live) {
+            group.onFirstRoundDone(target);
+            live = true;
+        }
+    }
+
+    private void publishProgress() {
+        ShardRecord.Phase behind = group.hasBeenLive() ? ShardRecord.Phase.CATCH_UP : ShardRecord.Phase.COPY;
+        changeTracker.publishTo(progress);
+        progress.setPhase(
+                rounds.isCaughtUp() ? ShardRecord.Phase.LIVE : behind,
+                changeTracker.areFeedsTrusted() ? null : lastRoundStartNanos);
+        if (rounds.isCaughtUp()) {
+            dirtyKeys.onCaughtUp();
+        }
+    }
+
+    /** Closes its connections too. */
+    @Override
+    public void close() {
+        try (source;
+                target) {
+            changeTracker.close();
+        }
+    }
+}

@@ -1,0 +1,147 @@
+package dev.lockstep.sync.internal.keywise;
+
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BiPredicate;
+
+/**
+ * One full scan of source and target in a key-by-key copy. It yields every key that may differ: first those that only the target has, whose
+ * removal frees memory there, then all keys of the source. Confined to one thread.
+ */
+final class ScanRound {
+
+    /** Scanning pauses while this many large keys are deferred. */
+    private static final int MAX_DEFERRED_KEYS = 1_000;
+
+    private final SourcePrimaries source;
+    private final ValueReader reader;
+    /** Collects each database in which the target scan finds a key. */
+    private final Set<Integer> databases;
+
+    private final BatchPacer pacer;
+    private final long ownerChangesBefore;
+    private final boolean slotsStableAtStart;
+    private final TargetKeyScan targetScan;
+    private final SourceScan sourceScan;
+    private final ArrayDeque<DatabaseKey> targetKeys = new ArrayDeque<>();
+    private final ArrayDeque<DatabaseKey> sourceKeys = new ArrayDeque<>();
+    /** The large keys whose reads are deferred to limit the load on the source. */
+    private final Map<DatabaseKey, Long> deferredSizes = new LinkedHashMap<>();
+
+    private boolean targetHasMore = true;
+
+    ScanRound(
+            SourcePrimaries source,
+            ValueReader reader,
+            TargetNodes target,
+            KeySelection selection,
+            BatchPacer pacer,
+            Set<Integer> databases)
+            throws RetryLaterException, InterruptedException {
+        this.source = source;
+        this.reader = reader;
+        this.databases = databases;
+        this.pacer = pacer;
+        source.refreshSlots();
+        this.ownerChangesBefore = source.ownerChanges();
+        this.slotsStableAtStart = source.areSlotsStable();
+        this.targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
+        this.sourceScan = new SourceScan(source, source.databases(), selection.withoutMapping());
+    }
+
+    /** Returns a scan that adds the target's keys in these slots to a collection, under their source names. */
+    static TargetKeyScan scanTarget(
+            TargetNodes target, BitSet slots, KeySelection selection, Collection<DatabaseKey> into)
+            throws RetryLaterException, InterruptedException {
+        return TargetKeyScan.of(
+                target,
+                slots,
+                selection,
+                (primary, database, keys) ->
+                        keys.forEach(key -> into.addAll(selection.toSourceKeys(DatabaseKey.of(database, key)))));
+    }
+
+    /** The next keys to copy; at most so many, and possibly none. */
+    List<DatabaseKey> nextKeys(int maxKeys) throws RetryLaterException, InterruptedException {
+        if (deferredSizes.size() >= MAX_DEFERRED_KEYS) {
+            return List.of();
+        }
+        if (targetKeys.isEmpty() && targetHasMore) {
+            targetHasMore = targetScan.scanNextPage();
+        }
+        if (!targetKeys.isEmpty() || targetHasMore) {
+            List<DatabaseKey> batch = take(targetKeys, maxKeys);
+            pacer.acquireKeys(batch.size());
+            batch.forEach(key -> databases.add(key.database()));
+            return reader.findPossiblyMissing(batch);
+        }
+        if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
+            sourceKeys.addAll(sourceScan.nextPage(maxKeys));
+            sourceScan.prefetch(maxKeys);
+            // Pages without a chosen key load the source too.
+            pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
+        }
+        return take(sourceKeys, maxKeys);
+    }
+
+    private static List<DatabaseKey> take(ArrayDeque<DatabaseKey> from, int maxKeys) {
+        List<DatabaseKey> batch = new ArrayList<>();
+        while (batch.size() < maxKeys && !from.isEmpty()) {
+            batch.add(from.remove());
+        }
+        return batch;
+    }
+
+    /** Keeps large keys that {@link #nextKeys} has yielded for {@link #takeDeferred}. */
+    void defer(Map<DatabaseKey, Long> sizes) {
+        deferredSizes.putAll(sizes);
+    }
+
+    /** @param admits whether a key of this size may be read */
+    List<DatabaseKey> takeDeferred(BiPredicate<DatabaseKey, Long> admits) {
+        List<DatabaseKey> batch = new ArrayList<>();
+        deferredSizes.forEach((key, bytes) -> {
+            if (admits.test(key, bytes)) {
+                batch.add(key);
+            }
+        });
+        batch.forEach(deferredSizes::remove);
+        return batch;
+    }
+
+    /** Whether the round cannot continue until deferred keys have been read. */
+    boolean isWaitingForDeferred() {
+        return deferredSizes.size() >= MAX_DEFERRED_KEYS || (hasScanned() && !deferredSizes.isEmpty());
+    }
+
+    boolean isDone() {
+        return hasScanned() && deferredSizes.isEmpty();
+    }
+
+    private boolean hasScanned() {
+        return !targetHasMore && targetKeys.isEmpty() && sourceKeys.isEmpty() && sourceScan.isDone();
+    }
+
+    /**
+     * Whether the round cannot have missed a key that moved from a node not yet scanned to one already scanned.
+     *
+     * @param feedsReportMigrations whether feeds report each key that migrates; they may not report a slot that moves atomically
+     */
+    boolean visitedAllKeys(boolean feedsReportMigrations) throws RetryLaterException, InterruptedException {
+        source.refreshSlots();
+        return source.ownerChanges() == ownerChangesBefore
+                && (feedsReportMigrations || (slotsStableAtStart && source.areSlotsStable()));
+    }
+}

@@ -1,0 +1,151 @@
+package dev.lockstep.sync.internal.keywise;
+
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SourceLostDataException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.Staging;
+import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
+import dev.lockstep.sync.internal.sink.SourceProcess;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.sync.internal.sink.TargetSweep;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+
+/**
+ * Keeps a key-by-key copy from emptying its target because the source is empty, or has restarted without its data. Each time the copy
+ * connects, it checks every primary that is not the same server process as when the copy was last live. Confined to one thread.
+ */
+final class SourceDataLossCheck {
+
+    private static final int SCAN_COUNT = 1_000;
+
+    private final SourcePrimaries source;
+    private final ValueReader reader;
+    private final TargetNodes target;
+    private final TargetStore store;
+    private final KeywiseRecords records;
+    private final KeywiseCopier.SharedState setup;
+    private final CopyContext context;
+    private final SourceLossGuard guard;
+
+    SourceDataLossCheck(
+            SourcePrimaries source,
+            TargetNodes target,
+            TargetStore store,
+            KeywiseRecords records,
+            KeywiseCopier.SharedState setup) {
+        this.source = source;
+        this.reader = new ValueReader(source);
+        this.records = records;
+        this.target = target;
+        this.store = store;
+        this.setup = setup;
+        this.context = setup.context();
+        this.guard = new SourceLossGuard(context, store, records.copyRecordNumber());
+    }
+
+    /**
+     * Must precede the session's first write.
+     *
+     * @return whether the copy has been live before
+     * @throws SourceLostDataException if the source has lost its data
+     */
+    boolean check() throws RetryLaterException, InterruptedException {
+        Set<SourceProcess> lastLivePrimaries = primariesWhenLive();
+        boolean guarded = !lastLivePrimaries.isEmpty() || guard.hasRecordedLoss();
+        if (guarded && guard.clearLossIfAccepted()) {
+            return true;
+        }
+        // A loss that was found stays, even when the process no longer shows a trace of it.
+        String lossAddress = guard.primaryOfRecordedLoss();
+        Predicate<Primary> hasLost = primary -> primary.address().toString().equals(lossAddress);
+        boolean lossAtUnknownPrimary =
+                lossAddress != null && source.primaries().stream().noneMatch(hasLost);
+        for (Primary primary : source.primaries()) {
+            if (lossAtUnknownPrimary
+                    || hasLost.test(primary)
+                    || lastLivePrimaries.stream().noneMatch(primary.process()::isContinuationOf)) {
+                if (guarded) {
+                    // If several processes share the copy, each can clear only a loss recorded under its own number.
+                    int recordNumber = context.options().member.isOnly()
+                            ? records.shardRecordNumber(source.primaries().indexOf(primary))
+                            : records.copyRecordNumber();
+                    guard.check(recordNumber, "after a restart or a failover", missingKeyCounter(primary));
+                }
+                requireNotEmpty(primary);
+            }
+        }
+        return !lastLivePrimaries.isEmpty();
+    }
+
+    /** The primaries when the copy was last live. */
+    private Set<SourceProcess> primariesWhenLive() throws RetryLaterException, InterruptedException {
+        Set<Integer> shardNumbers = new HashSet<>();
+        store.readCopyRecord().shards().forEach(record -> shardNumbers.add(record.shardNumber()));
+        shardNumbers.removeIf(recordNumber -> !context.options().member.owns(recordNumber));
+        IntStream.range(0, source.primaries().size())
+                .map(records::shardRecordNumber)
+                .forEach(shardNumbers::add);
+        Set<SourceProcess> primaries = new HashSet<>();
+        for (int shardNumber : shardNumbers) {
+            SourceProcess primary = guard.primaryWhenLive(shardNumber);
+            if (primary != null) {
+                primaries.add(primary);
+            }
+        }
+        return primaries;
+    }
+
+    private SourceLossGuard.SuspectShard missingKeyCounter(Primary primary) {
+        return new SourceLossGuard.SuspectShard() {
+            @Override
+            public TargetSweep.KeyCount countKeys() throws RetryLaterException, InterruptedException {
+                List<DatabaseKey> page = new ArrayList<>();
+                TargetKeyScan targetScan =
+                        ScanRound.scanTarget(target, source.slotsOf(primary), context.selection(), page);
+                long total = 0;
+                long missing = 0;
+                for (boolean more = true; more; page.clear()) {
+                    more = targetScan.scanNextPage();
+                    setup.throttle().keys().acquire(page.size());
+                    page.removeIf(key -> Staging.kindOf(key.bytes()) != null);
+                    total += page.size();
+                    missing += reader.countMissing(page);
+                }
+                return new TargetSweep.KeyCount(total, missing);
+            }
+
+            @Override
+            public String primary() {
+                return primary.address().toString();
+            }
+        };
+    }
+
+    private void requireNotEmpty(Primary primary) throws RetryLaterException, InterruptedException {
+        if (context.options().allowsEmptySource) {
+            return;
+        }
+        SourceScan scan = new SourceScan(
+                source, Map.of(primary, source.databases().getOrDefault(primary, List.of())), KeySelection.ALL);
+        while (!scan.isDone()) {
+            if (!scan.nextPage(SCAN_COUNT).isEmpty()) {
+                return;
+            }
+        }
+        if (new TargetSweep(target, source.slotsOf(primary), context.selection()).hasKeys()) {
+            setup.progress().forShard(primary.shard()).onSourceEmpty();
+            throw RetryLaterException.emptySource();
+        }
+    }
+}

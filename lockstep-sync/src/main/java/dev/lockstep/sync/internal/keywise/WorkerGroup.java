@@ -1,0 +1,156 @@
+package dev.lockstep.sync.internal.keywise;
+
+import dev.lockstep.sync.internal.apply.ValueWriter;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyMetadata;
+import dev.lockstep.sync.internal.sink.EvictionDetector;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The workers of a key-by-key copy and their shared state, for one session (from connecting until the next failure). Each worker copies its
+ * own slots. The first failure of any worker ends the session for all. Thread-safe.
+ */
+final class WorkerGroup {
+    /* The first worker runs on the copy's thread. That thread has made all connections, and then checked the source and written the
+     * records. So no worker can reach a server that has lost its data since, unless its slots move there. */
+
+    private final KeywiseCopier.SharedState setup;
+    private final KeywiseRecords records;
+    private final FunctionLibraryCopier functions;
+    private final AtomicInteger workersInFirstRound;
+    private final Map<CompletableFuture<Void>, Integer> caughtUpWorkersByRequest = new HashMap<>();
+    private final List<Thread> threads = new ArrayList<>();
+    private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
+    private final TargetStore store;
+    private final EvictionDetector evictions;
+    private final TargetNodes target;
+    private volatile boolean wasLiveBefore;
+    private volatile boolean live;
+
+    /** @param target the connections of the copy's thread */
+    WorkerGroup(KeywiseCopier.SharedState setup, TargetNodes target) {
+        this.setup = setup;
+        this.target = target;
+        this.records = new KeywiseRecords(setup.context(), setup.source().deployment());
+        this.functions = new FunctionLibraryCopier(setup.partitions(), setup.context());
+        this.workersInFirstRound = new AtomicInteger(size());
+        this.store = new TargetStore(target);
+        this.evictions = new EvictionDetector(target, new CopyMetadata(store, records.copyRecordNumber()));
+    }
+
+    int size() {
+        return setup.partitions().size();
+    }
+
+    /** Checks that the source has not lost its data, and writes the copy's records. Must precede the session's first write. */
+    void prepare(SourcePrimaries source) throws RetryLaterException, InterruptedException {
+        CopyContext context = setup.context();
+        evictions.requireEvictionStopped();
+        wasLiveBefore = new SourceDataLossCheck(source, target, store, records, setup).check();
+        evictions.recordBaseline();
+        records.writeInitial(source, target, store);
+        new ValueWriter(target, context).removeLeftovers(context.selection()::hasSourceSlot);
+    }
+
+    /** Ends only by an exception, and only when all workers have stopped. */
+    void run(List<KeywiseWorker> workers) throws RetryLaterException, InterruptedException {
+        try {
+            for (KeywiseWorker worker : workers.subList(1, workers.size())) {
+                Thread thread = new Thread(() -> runWorker(worker), "lockstep-copy-keywise-" + (threads.size() + 1));
+                thread.setDaemon(true);
+                thread.start();
+                threads.add(thread);
+            }
+            workers.get(0).run(this::checkHealth);
+        } finally {
+            stop();
+        }
+    }
+
+    private void runWorker(KeywiseWorker worker) {
+        try {
+            worker.run(nowNanos -> {});
+        } catch (RetryLaterException | InterruptedException | RuntimeException | Error e) {
+            // The first worker may be waiting for a server, and must not show the copy as live meanwhile.
+            if (failure.compareAndSet(null, e) && e instanceof RetryLaterException) {
+                worker.reportFailure();
+            }
+        }
+    }
+
+    private void checkHealth(long nowNanos) throws RetryLaterException {
+        Throwable cause = failure.get();
+        if (cause instanceof RetryLaterException e) {
+            throw e;
+        } else if (cause instanceof RuntimeException e) {
+            throw e;
+        } else if (cause instanceof Error e) {
+            throw e;
+        }
+        evictions.poll(nowNanos);
+        store.pollCanaries(nowNanos);
+    }
+
+    private void stop() {
+        // so that failures caused by the interrupts are not reported
+        failure.compareAndSet(null, new InterruptedException());
+        threads.forEach(Thread::interrupt);
+        boolean interrupted = false;
+        for (Thread thread : threads) {
+            while (thread.isAlive()) {
+                try {
+                    thread.join();
+                } catch (InterruptedException e) {
+                    interrupted = true;
+                }
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    FunctionLibraryCopier functions() {
+        return functions;
+    }
+
+    /** Called once by each worker after its first full scan. The last call records that the copy is live. */
+    void onFirstRoundDone(TargetNodes workerTarget) throws RetryLaterException, InterruptedException {
+        if (workersInFirstRound.decrementAndGet() == 0) {
+            records.markLive(workerTarget);
+            live = true;
+        }
+    }
+
+    /** Whether this session has come as far as following the source. */
+    boolean isLive() {
+        return live;
+    }
+
+    /** Whether the copy has been live, in this session or an earlier one. */
+    boolean hasBeenLive() {
+        return live || wasLiveBefore;
+    }
+
+    /** Counts a worker that has caught up for a request. All must do so in one session, since the target may lose data between two. */
+    void onWorkerCaughtUp(CompletableFuture<Void> request) {
+        boolean byAll;
+        synchronized (caughtUpWorkersByRequest) {
+            caughtUpWorkersByRequest.keySet().removeIf(CompletableFuture::isDone);
+            byAll = caughtUpWorkersByRequest.merge(request, 1, Integer::sum) == size();
+        }
+        if (byAll) {
+            request.complete(null);
+        }
+    }
+}

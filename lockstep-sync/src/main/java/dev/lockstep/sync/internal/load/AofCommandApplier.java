@@ -1,0 +1,205 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.internal.apply.ApplyPlan;
+import dev.lockstep.sync.internal.apply.CrossSlotApplier;
+import dev.lockstep.sync.internal.apply.DryRunSink;
+import dev.lockstep.sync.internal.apply.SnapshotWriter;
+import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.command.CommandEffect;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.KeyDiffersException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.memory.MemoryGuard;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends the commands of an AOF file to the target, or to a {@link DryRunSink}. Confined to one thread.
+ *
+ * <p>All expiry times are replaced by provisional ones far in the future, since the commands originally ran before the keys expired.
+ */
+final class AofCommandApplier implements AutoCloseable {
+
+    /* No application reads these keys yet, and after a failure the caller loads all files again. So this class needs no transactions
+     * and no checkpoints. */
+
+    private final TargetNodes primaries;
+    private final FilePlanner planner;
+    private final CrossSlotApplier crossSlotApplier;
+    private final @Nullable DryRunSink dryRunSink;
+    private final boolean ignoresMissingKeys;
+    private final Lock tempKeyLock;
+    private final MemoryGuard memoryGuard;
+    private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
+    private final Consumer<String> warnings;
+    private final Queue<Reply.Failure> failedScripts = new ConcurrentLinkedQueue<>();
+    private long commandOffset;
+
+    AofCommandApplier(FilePass.Target target, FilePlanner planner) {
+        this.primaries = target.primaries();
+        this.warnings = target.context().warnings();
+        this.planner = planner;
+        this.memoryGuard = target.memoryGuard();
+        this.dryRunSink = target.dryRun();
+        this.ignoresMissingKeys = target.allowsEviction();
+        this.tempKeyLock = target.tempKeyLock();
+        this.crossSlotApplier = new CrossSlotApplier(
+                primaries, SlotSets::all, target.selection(), target.context().libraries());
+    }
+
+    /**
+     * Applies one command of a unit (a single command or a transaction).
+     *
+     * @param nameAtTarget the command's name if the target has renamed it; otherwise null
+     * @throws OperatorNeededException if the target cannot reproduce the command
+     */
+    void apply(ReplicationUnit unit, int index, byte @Nullable [] nameAtTarget)
+            throws RetryLaterException, InterruptedException {
+        commandOffset = unit.startOffset();
+        for (ApplyPlan.Step step :
+                planner.plan(unit, index, nameAtTarget != null).steps()) {
+            if (step instanceof ApplyPlan.Step.SlotLocal local) {
+                for (Map.Entry<Integer, List<TargetCommand>> slot :
+                        local.bySlot().entrySet()) {
+                    for (TargetCommand command : slot.getValue()) {
+                        RespCommand args = planner.withProvisionalTimes(command.args());
+                        if (nameAtTarget != null
+                                && args.argEquals(0, unit.command(index).name())) {
+                            args = args.withArg(0, nameAtTarget);
+                        }
+                        forward(unit, slot.getKey(), command.database(), args);
+                    }
+                }
+            } else if (step instanceof ApplyPlan.Step.CrossSlot crossSlot) {
+                applyCrossSlot(crossSlot);
+            }
+        }
+    }
+
+    private void applyCrossSlot(ApplyPlan.Step.CrossSlot crossSlot) throws RetryLaterException, InterruptedException {
+        if (dryRunSink != null) {
+            dryRunSink.onCrossSlotCommand(crossSlot.database(), crossSlot.effect());
+            return;
+        }
+        flushAndAwait();
+        if (!(crossSlot.effect() instanceof CommandEffect.Computation)) {
+            runCrossSlot(crossSlot);
+            return;
+        }
+        tempKeyLock.lockInterruptibly();
+        try {
+            runCrossSlot(crossSlot);
+            flushAndAwait();
+        } finally {
+            tempKeyLock.unlock();
+        }
+    }
+
+    private void runCrossSlot(ApplyPlan.Step.CrossSlot crossSlot) throws RetryLaterException, InterruptedException {
+        try {
+            crossSlotApplier.apply(crossSlot, new DirectCommitter());
+        } catch (KeyDiffersException e) {
+            if (!ignoresMissingKeys) {
+                throw e;
+            }
+        }
+    }
+
+    /** Sends a command as it is. */
+    void forward(ReplicationUnit unit, int slot, int database, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        if (dryRunSink == null) {
+            admit(slot, database, args).writeCommand(unit.startOffset(), database, args);
+        } else {
+            dryRunSink.onAofCommand(slot, database, args);
+        }
+    }
+
+    /** As {@link #forward}. A script that failed after it had written is in the file too, so its failure does not end the load. */
+    void forwardScript(ReplicationUnit unit, int slot, int database, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        if (dryRunSink == null) {
+            admit(slot, database, args).writeScript(unit.startOffset(), database, args, failedScripts::add);
+            warnOfFailedScripts();
+        } else {
+            dryRunSink.onAofCommand(slot, database, args);
+        }
+    }
+
+    private void warnOfFailedScripts() {
+        for (Reply.Failure failure = failedScripts.poll(); failure != null; failure = failedScripts.poll()) {
+            warnings.accept("A script failed at the target: " + failure.text());
+        }
+    }
+
+    /** Returns the slot's writer, once the target has memory for the command. */
+    private SnapshotWriter admit(int slot, int database, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        SnapshotWriter writer = writer(slot);
+        TargetNode primary = primaries.nodeOf(slot);
+        if (memoryGuard.appliesTo(primary)) {
+            memoryGuard.admitCommand(primary, args, () -> writer.flushAndAwait(commandOffset));
+            memoryGuard.admitGrowth(primary, database, args, () -> writer.flushAndAwait(commandOffset));
+        }
+        return writer;
+    }
+
+    private SnapshotWriter writer(int slot) {
+        return writers.computeIfAbsent(
+                primaries.nodeOf(slot), primary -> new SnapshotWriter(primary, ignoresMissingKeys));
+    }
+
+    /** Waits until the target has answered all commands, and selects database 0 again. */
+    void flushAndAwait() throws RetryLaterException, InterruptedException {
+        for (SnapshotWriter writer : writers.values()) {
+            writer.flushAndAwait(commandOffset);
+        }
+        warnOfFailedScripts();
+    }
+
+    @Override
+    public void close() {
+        writers.values().forEach(SnapshotWriter::discard);
+    }
+
+    /**
+     * Sends the parts of a cross-slot command without checkpoints. Their values come from the target, so their expiry times are provisional
+     * already.
+     */
+    private final class DirectCommitter implements CrossSlotApplier.PartCommitter {
+        @Override
+        public boolean beginNextPart(int slot) {
+            return true;
+        }
+
+        @Override
+        public boolean isApplied(int slot) {
+            return false;
+        }
+
+        @Override
+        public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
+            for (TargetCommand command : commands) {
+                admit(slot, command.database(), command.args())
+                        .writeCommand(commandOffset, command.database(), command.args());
+            }
+        }
+
+        @Override
+        public void enqueue(int slot, List<TargetCommand> commands) {
+            commands.forEach(command -> writer(slot).bufferCommand(commandOffset, command.database(), command.args()));
+        }
+    }
+}

@@ -1,0 +1,191 @@
+package dev.lockstep.sync.internal.load;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.rdb.LibraryPayload;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.topology.internal.ErrorCode;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Loads the function libraries found in RDB and AOF files. {@link #check} decides by the {@code --existing} policy which libraries the
+ * target gets, and probes that; {@link #load} then applies the decision. Confined to one thread.
+ */
+final class FunctionLibraryLoader {
+
+    /* FUNCTION RESTORE compiles all libraries first, and changes nothing if one fails. So a payload that ends with a deliberately invalid
+     * library is a dry run of those before it, including name conflicts between their functions. */
+
+    private static final byte[] INVALID_LIBRARY = ascii("lockstep only tries these libraries");
+    private static final String INVALID_LIBRARY_ERROR = "Missing library metadata";
+
+    private final CopyContext context;
+    private final Existing existing;
+    private Map<String, byte[]> librariesToLoad = new LinkedHashMap<>();
+
+    /** FLUSH, REPLACE or APPEND; null to skip FUNCTION RESTORE. */
+    private @Nullable String restorePolicy;
+
+    FunctionLibraryLoader(CopyContext context) {
+        this.context = context;
+        this.existing = context.options().existing;
+    }
+
+    /**
+     * @param librariesByServer the libraries of each at the end of its files
+     * @throws OperatorNeededException if the target will refuse them
+     */
+    void check(TargetNodes primaries, List<Map<String, byte[]>> librariesByServer)
+            throws RetryLaterException, InterruptedException {
+        librariesByServer.forEach(librariesToLoad::putAll);
+        if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
+            if (!librariesToLoad.isEmpty() && context.selection().isAll()) {
+                throw new OperatorNeededException(
+                        "The files have the function libraries " + librariesToLoad.keySet()
+                                + ", and a server before 7.0 has no functions."
+                                + " Choose a newer target. To load only the keys, give a selection such as --exclude 'lockstep:*'");
+            } else if (!librariesToLoad.isEmpty()) {
+                warn("The function libraries of the files are left out, because a server before 7.0 has no functions");
+            }
+            return;
+        }
+        Map<String, byte[]> atTarget = librariesOf(primaries);
+        if (!context.selection().isAll() && (atTarget == null || !atTarget.isEmpty())) {
+            // Applications may be using such a target, and must not get the code of an earlier time.
+            if (!librariesToLoad.isEmpty()) {
+                warn(
+                        "The function libraries of the files are left out, because the target has libraries, and the options select or map keys");
+            }
+            return;
+        }
+        Map<String, byte[]> targetLibraries = new LinkedHashMap<>(atTarget == null ? Map.of() : atTarget);
+        if (existing == Existing.KEEP) {
+            checkMissing(primaries, targetLibraries);
+            return;
+        }
+        boolean replacesAll = existing != Existing.FAIL;
+        String error = librariesToLoad.isEmpty() && (!replacesAll || targetLibraries.isEmpty())
+                ? null
+                : probe(primaries, replacesAll ? Map.of() : targetLibraries, librariesToLoad);
+        if (error != null
+                && !librariesToLoad.keySet().equals(librariesByServer.get(0).keySet())
+                && probe(primaries, replacesAll ? Map.of() : targetLibraries, librariesByServer.get(0)) == null) {
+            warn("The shards had function libraries that do not go together (" + error
+                    + "). The target gets those of the first shard");
+            librariesToLoad = librariesByServer.get(0);
+            error = null;
+        }
+        targetLibraries.keySet().removeAll(librariesToLoad.keySet());
+        if (error != null && librariesToLoad.isEmpty()) {
+            warn("The target keeps its function libraries " + targetLibraries.keySet()
+                    + ", which the files do not have: " + error);
+        } else if (error != null) {
+            throw new OperatorNeededException(
+                    "The target refuses the function libraries " + librariesToLoad.keySet() + ": " + error
+                            + (error.contains("already exists") && !replacesAll
+                                    ? ". Delete the target's library that has this function, or use --existing replace, which removes it"
+                                    : ". Expected a target that runs their code, and a user with +function|restore"));
+        } else if (replacesAll && !targetLibraries.isEmpty()) {
+            warn("The target loses its function libraries " + targetLibraries.keySet()
+                    + ", which the files do not have");
+            restorePolicy = "FLUSH";
+        } else if (!librariesToLoad.isEmpty()) {
+            restorePolicy = replacesAll ? "FLUSH" : "REPLACE";
+        } else if (replacesAll && atTarget == null) {
+            warn("The files have no function library. Any of the target stay, since its user may not list them");
+        }
+    }
+
+    private void checkMissing(TargetNodes primaries, Map<String, byte[]> atTarget)
+            throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> missing = new LinkedHashMap<>();
+        for (Map.Entry<String, byte[]> library : librariesToLoad.entrySet()) {
+            if (!atTarget.containsKey(library.getKey())) {
+                missing.put(library.getKey(), library.getValue());
+                String error = probe(primaries, atTarget, missing);
+                if (error != null) {
+                    missing.remove(library.getKey());
+                    warn("The function library " + library.getKey() + " is left out: " + error);
+                }
+            }
+        }
+        librariesToLoad = missing;
+        restorePolicy = missing.isEmpty() ? null : "APPEND";
+    }
+
+    /** The libraries of all primaries; null if the user may not list them. */
+    private static @Nullable Map<String, byte[]> librariesOf(TargetNodes primaries)
+            throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> codes = new LinkedHashMap<>();
+        for (ServerConnection node : primaries.connections()) {
+            Reply libraries = node.callOrError("FUNCTION", "LIST", "WITHCODE");
+            if (libraries instanceof Reply.Failure failure && failure.is(ErrorCode.NOPERM)) {
+                return null;
+            }
+            for (Reply library : libraries.elements()) {
+                byte[] code = library.field("library_code").bytes();
+                if (code != null) {
+                    codes.put(FunctionLibraryTracker.libraryName(code), code);
+                }
+            }
+        }
+        return codes;
+    }
+
+    /** Why a primary cannot hold these libraries together; null if all can. */
+    private @Nullable String probe(TargetNodes primaries, Map<String, byte[]> kept, Map<String, byte[]> added)
+            throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> all = new LinkedHashMap<>(kept);
+        all.putAll(added);
+        List<byte[]> codes = new ArrayList<>(all.values());
+        codes.add(INVALID_LIBRARY);
+        for (ServerConnection node : primaries.connections()) {
+            if (node.callOrError(restoreCommand(codes, "APPEND")) instanceof Reply.Failure failure
+                    && !failure.text().contains(INVALID_LIBRARY_ERROR)) {
+                if (!failure.isTransient()) {
+                    return node + " answered: " + TargetPermissionProbe.withoutArguments(failure);
+                }
+                warn("The function libraries could not be tried: " + node + " answered: " + failure.text());
+            }
+        }
+        return null;
+    }
+
+    void load(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        if (restorePolicy == null) {
+            return;
+        }
+        for (ServerConnection node : primaries.connections()) {
+            if (!restorePolicy.equals("APPEND")) {
+                node.call(restoreCommand(librariesToLoad.values(), restorePolicy));
+                continue;
+            }
+            // An application may have loaded one since the check, and so may an earlier attempt.
+            for (byte[] code : librariesToLoad.values()) {
+                RespCommand restore = restoreCommand(List.of(code), restorePolicy);
+                node.callInDatabase(0, List.of(restore), error -> error.text().contains("already exists"));
+            }
+        }
+    }
+
+    private static RespCommand restoreCommand(Collection<byte[]> codes, String restorePolicy) {
+        return RespCommand.of(ascii("FUNCTION"), ascii("RESTORE"), LibraryPayload.of(codes), ascii(restorePolicy));
+    }
+
+    private void warn(String text) {
+        context.warnings().accept(text);
+    }
+}

@@ -1,0 +1,132 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import java.util.ArrayDeque;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.function.ToIntFunction;
+
+/**
+ * Records which keys an AOF derives from which others, as by RENAME or ZUNIONSTORE. A load that replays only some keys must replay their
+ * inputs too, and in the same pass. So connected keys get the same <em>rank</em>, the number that selects a key's pass. Not thread-safe.
+ */
+final class KeyDependencyGraph {
+    /* Keys and links beyond the capacity are always replayed, with rank 0. A bit set remembers such keys. */
+
+    /** The rank of a key that is not replayed. */
+    static final int SKIPPED = Integer.MAX_VALUE;
+
+    private static final int OVERFLOW_BITS = 1 << 23;
+    private static final int BYTES_PER_KEY = 200;
+    private static final int BYTES_PER_LINK = 48;
+
+    /** A node of the graph of inputs, and of a union-find structure over those that are replayed. */
+    private static final class Node {
+        Set<Node> inputs = Set.of();
+        Node parent = this;
+        int rank = SKIPPED;
+
+        void addInput(Node input) {
+            if (inputs.isEmpty()) {
+                inputs = Set.of(input); // most keys have only one
+            } else {
+                inputs = inputs.size() == 1 ? new HashSet<>(inputs) : inputs;
+                inputs.add(input);
+            }
+        }
+
+        Node root() {
+            Node node = this;
+            while (node.parent != node) {
+                node.parent = node.parent.parent;
+                node = node.parent;
+            }
+            return node;
+        }
+    }
+
+    private final Map<DatabaseKey, Node> nodes = new HashMap<>();
+    private final BitSet overflowed = new BitSet();
+    private long remainingBytes;
+
+    KeyDependencyGraph(long maxHeapBytes) {
+        this.remainingBytes = maxHeapBytes;
+    }
+
+    void addDependency(DatabaseKey output, DatabaseKey input) {
+        Node outputNode = getOrCreateNode(output);
+        Node inputNode = getOrCreateNode(input);
+        if (outputNode.inputs.contains(inputNode)) {
+            return;
+        }
+        if (isComplete()) {
+            remainingBytes -= BYTES_PER_LINK;
+            outputNode.addInput(inputNode);
+        } else {
+            outputNode.rank = 0;
+            inputNode.rank = 0;
+        }
+    }
+
+    boolean isComplete() {
+        return remainingBytes > 0;
+    }
+
+    private Node getOrCreateNode(DatabaseKey key) {
+        Node node = nodes.get(key);
+        if (node == null) {
+            node = new Node();
+            if (isComplete()) {
+                remainingBytes -= BYTES_PER_KEY + key.name().remaining();
+                nodes.put(key, node);
+            } else {
+                overflowed.set(bitOf(key));
+            }
+        }
+        return node;
+    }
+
+    private static int bitOf(DatabaseKey key) {
+        return key.hashCode() & (OVERFLOW_BITS - 1);
+    }
+
+    /** Gives each key that is replayed, and all its inputs, the lowest rank among them. Call it after the last {@link #addDependency}. */
+    void assignRanks(ToIntFunction<DatabaseKey> ownRank) {
+        ArrayDeque<Node> pending = new ArrayDeque<>();
+        nodes.forEach((key, node) -> {
+            node.rank = Math.min(node.rank, ownRank.applyAsInt(key));
+            if (node.rank != SKIPPED) {
+                pending.add(node);
+            }
+        });
+        for (Node node = pending.poll(); node != null; node = pending.poll()) {
+            for (Node input : node.inputs) {
+                Node root = node.root();
+                root.rank = Math.min(root.rank, input.root().rank);
+                input.root().parent = root;
+                pending.add(input);
+            }
+            node.inputs = Set.of();
+        }
+    }
+
+    /** Empty for a key without links. */
+    OptionalInt rankOf(DatabaseKey key) {
+        if (nodes.isEmpty() && isComplete()) {
+            return OptionalInt.empty();
+        }
+        Node node = nodes.get(key);
+        if (node != null) {
+            return OptionalInt.of(node.root().rank);
+        }
+        return overflowed.get(bitOf(key)) ? OptionalInt.of(0) : OptionalInt.empty();
+    }
+
+    Set<DatabaseKey> keys() {
+        return nodes.keySet();
+    }
+}

@@ -1,0 +1,98 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.LoadListener;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Delivers a load's throttled progress and deduplicated warnings to a {@link LoadListener}. Confined to one thread, except for
+ * {@link #warn}.
+ */
+final class LoadReporter {
+
+    private static final Logger LOG = LoggerFactory.getLogger(LoadReporter.class);
+
+    private static final long REPORT_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    /** The texts of failed scripts could be endless. */
+    private static final int MAX_WARNINGS = 100;
+
+    private final LoadListener listener;
+
+    private final Set<String> warnings = new LinkedHashSet<>();
+    private final Queue<String> pendingWarnings = new ConcurrentLinkedQueue<>();
+
+    /** The thread on which the listener is called; null before the first phase. */
+    private volatile @Nullable Thread listenerThread;
+
+    private LoadListener.Phase phase = LoadListener.Phase.READ;
+    private long doneBytes;
+    private long totalBytes;
+    private long lastReportNanos;
+
+    LoadReporter(LoadListener listener) {
+        this.listener = listener;
+    }
+
+    LoadListener listener() {
+        return listener;
+    }
+
+    void beginPhase(LoadListener.Phase next, long bytes) {
+        listenerThread = Thread.currentThread();
+        LOG.debug("The load enters phase {}, with {} bytes to read", next, bytes);
+        phase = next;
+        totalBytes = bytes;
+        doneBytes = 0;
+        reportProgress();
+    }
+
+    /** Returns whether it has called the listener, which is a good time for other checks too. */
+    boolean advance(long bytes) throws InterruptedException {
+        doneBytes += bytes;
+        flushWarnings();
+        if (System.nanoTime() - lastReportNanos < REPORT_INTERVAL_NANOS) {
+            return false;
+        }
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+        reportProgress();
+        return true;
+    }
+
+    private void reportProgress() {
+        lastReportNanos = System.nanoTime();
+        listener.progress(phase, doneBytes, totalBytes);
+    }
+
+    /** The listener gets the warning of another thread with the next progress. */
+    void warn(String text) {
+        synchronized (warnings) {
+            if (warnings.size() < MAX_WARNINGS && warnings.add(text)) {
+                pendingWarnings.add(text);
+            }
+        }
+        if (listenerThread == null || Thread.currentThread().equals(listenerThread)) {
+            flushWarnings();
+        }
+    }
+
+    void flushWarnings() {
+        for (String text = pendingWarnings.poll(); text != null; text = pendingWarnings.poll()) {
+            listener.warning(text);
+        }
+    }
+
+    List<String> warnings() {
+        synchronized (warnings) {
+            return List.copyOf(warnings);
+        }
+    }
+}

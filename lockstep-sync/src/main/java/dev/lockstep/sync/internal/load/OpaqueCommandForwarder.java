@@ -1,0 +1,198 @@
+package dev.lockstep.sync.internal.load;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.SearchCommands;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.topology.internal.KeySlot;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * Forwards the AOF commands whose effect Lockstep cannot analyze: module commands, and the scripts that Redis before 7.0 may log verbatim.
+ * Confined to one thread.
+ */
+final class OpaqueCommandForwarder {
+    /* The target names a command's keys. A command without keys is never sent, so a file cannot configure or stop a server. */
+
+    private final TargetNodes primaries;
+    private final CopyContext context;
+    private final KeySelection selection;
+    private final AofCommandApplier applier;
+    private final Map<String, byte[]> scriptsBySha;
+    private final CommandResolver resolver;
+
+    /** @param scriptsBySha shared by all files of one server */
+    OpaqueCommandForwarder(
+            FilePass.Target target,
+            AofCommandApplier applier,
+            CommandResolver resolver,
+            Map<String, byte[]> scriptsBySha) {
+        this.resolver = resolver;
+        this.primaries = target.primaries();
+        this.context = target.context();
+        this.selection = target.selection();
+        this.applier = applier;
+        this.scriptsBySha = scriptsBySha;
+    }
+
+    /** The keys that a script declares. */
+    static List<byte[]> keysOfScript(RespCommand args) {
+        return IntStream.range(3, 3 + Math.toIntExact(args.number(2)))
+                .mapToObj(args::bytes)
+                .toList();
+    }
+
+    /** Handles one command of a unit. Returns false if it is an ordinary, known command. */
+    boolean tryForward(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
+        RespCommand args = unit.command(index);
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command == ReplicatedCommand.SCRIPT_LOAD) {
+            storeScript(scriptsBySha, args.bytes(2));
+        } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
+            forwardScript(
+                    unit,
+                    unit.database(index),
+                    command == ReplicatedCommand.EVAL ? args : evalshaToEval(scriptsBySha, args));
+        } else if (command != null) {
+            return false;
+        } else if (selection.hasSourceDatabase(unit.database(index))) {
+            forwardModuleCommand(unit, unit.database(index), args);
+        }
+        return true;
+    }
+
+    private void forwardModuleCommand(ReplicationUnit unit, int database, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        String searchCommand = SearchCommands.clientCommandName(args);
+        if (searchCommand != null) {
+            context.warnings().accept(SearchCommands.skippedWarning(searchCommand));
+            return;
+        }
+        List<byte[]> keys = requireKeys(args);
+        int slot = targetSlot(database, args, keys);
+        if (slot >= 0) {
+            applier.forward(unit, slot, selection.databaseAtTarget(database), withStagedNames(args, keys));
+        }
+    }
+
+    /** The same command with the temporary names under which the load builds its keys, if any. */
+    private RespCommand withStagedNames(RespCommand args, List<byte[]> keys) {
+        if (areNamesUnchanged(keys)) {
+            return args;
+        }
+        int[] keyIndexes = IntStream.range(
+                        1, keys.size() == 1 && Arrays.equals(keys.get(0), args.bytes(1)) ? 2 : args.argCount())
+                .filter(index -> keys.stream().anyMatch(key -> Arrays.equals(key, args.bytes(index))))
+                .toArray();
+        if (keyIndexes.length != keys.size()) {
+            throw stagingUnsupported(args);
+        }
+        RespCommand renamed = args;
+        for (int index : keyIndexes) {
+            renamed = renamed.withArg(index, selection.nameAtTarget(args.bytes(index)));
+        }
+        return renamed;
+    }
+
+    private boolean areNamesUnchanged(List<byte[]> keys) {
+        return !selection.mapping().staging().stagesAllKeys()
+                && keys.stream().allMatch(key -> Arrays.equals(selection.nameAtTarget(key), key));
+    }
+
+    private static OperatorNeededException stagingUnsupported(RespCommand args) {
+        return new OperatorNeededException(args.name() + " cannot run on the private names that this load needs."
+                + " Load the files into a spare server, and use its snapshot");
+    }
+
+    private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {
+        List<byte[]> keys = resolver.keysOf(args);
+        if (keys.isEmpty()) {
+            byte[] name = args.bytes(0);
+            throw new OperatorNeededException("the target does not know '" + KeyText.abbreviate(name)
+                    + "' as a command on keys. If the source has renamed a command to this, give the target the same"
+                    + " rename-command. If it is a module's, load that module at the target");
+        }
+
+        return keys;
+    }
+
+    /** The slot of the target for a command with these keys; -1 if none of them is loaded. */
+    private int targetSlot(int database, RespCommand args, List<byte[]> keys) {
+        List<DatabaseKey> databaseKeys =
+                keys.stream().map(key -> DatabaseKey.of(database, key)).toList();
+        long selectedCount =
+                databaseKeys.stream().filter(selection::selectsSourceKey).count();
+        if (!selection.hasSourceDatabase(database) || (selectedCount == 0 && !keys.isEmpty())) {
+            return -1;
+        }
+        if (selectedCount < keys.size()
+                || context.selection().mapping().renamesKeys()
+                || (keys.isEmpty() && !selection.isAll())) {
+            throw new OperatorNeededException(args.name() + " may write keys that are left out or renamed."
+                    + " Load this file alone and whole into a single server, and copy from there");
+        }
+        if (selection.databaseAtTarget(database) >= context.databases()) {
+            throw new OperatorNeededException(args.name() + " writes to database " + database + ", and the target has "
+                    + context.databases() + ". Choose another target, or use --map-database");
+        }
+        Set<Integer> slots = keys.stream().map(KeySlot::of).collect(Collectors.toSet());
+        if (primaries.isSharded() && slots.size() != 1) {
+            throw new OperatorNeededException(args.name() + " does not name keys of one slot, as a cluster requires."
+                    + " Load this file into a single server, and copy from there");
+        }
+        return primaries.isSharded() ? slots.iterator().next() : 0;
+    }
+
+    private void forwardScript(ReplicationUnit unit, int database, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        storeScript(scriptsBySha, args.bytes(1));
+        int slot = targetSlot(database, args, keysOfScript(args));
+        if (slot < 0) {
+            return;
+        }
+        if (!areNamesUnchanged(keysOfScript(args))) {
+            throw stagingUnsupported(args);
+        }
+        context.warnings()
+                .accept(
+                        "The files have scripts, which run again at the target. Expiry times that they set count from now");
+        applier.forwardScript(unit, slot, selection.databaseAtTarget(database), args);
+    }
+
+    /** Turns EVALSHA into EVAL, since the script's body may have gone to another node of the target. */
+    static RespCommand evalshaToEval(Map<String, byte[]> scriptsBySha, RespCommand evalsha) {
+        byte[] body = scriptsBySha.get(evalsha.text(1).toLowerCase(Locale.ROOT));
+        if (body == null) {
+            throw new OperatorNeededException("EVALSHA calls a script that no earlier command has. Have a server load"
+                    + " the file, and use its snapshot");
+        }
+        return evalsha.withArg(0, ascii("EVAL")).withArg(1, body);
+    }
+
+    static void storeScript(Map<String, byte[]> scriptsBySha, byte[] script) {
+        try {
+            scriptsBySha.put(
+                    HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(script)), script);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("Every JVM has SHA-1", e);
+        }
+    }
+}

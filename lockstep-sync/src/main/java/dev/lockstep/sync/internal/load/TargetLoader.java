@@ -1,0 +1,439 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.internal.apply.LargeValueWriter;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.file.VerifiedServerData;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.key.Staging;
+import dev.lockstep.sync.internal.memory.MemoryEstimator;
+import dev.lockstep.sync.internal.memory.MemoryGuard;
+import dev.lockstep.sync.internal.memory.MemoryPlan;
+import dev.lockstep.sync.internal.memory.TargetMemory;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetSweep;
+import dev.lockstep.topology.internal.KeySlot;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Loads the verified RDB and AOF files of one or more servers into a target, in parallel where that gives the same result. Confined to one
+ * thread.
+ *
+ * <p>Keys that must not overwrite others are <em>staged</em>: built under temporary names and then renamed. With {@code --existing keep}, a
+ * load may run in several <em>rounds</em>, each replaying a part of the missing keys, to fit into the target's memory.
+ */
+final class TargetLoader {
+
+    /* The check is a dry run: the same code reads the same files and makes the same decisions, but sends nothing.
+     *
+     * Servers that may write the same key form a group, which one thread loads in order. */
+
+    private static final long POLL_MILLIS = 50;
+    private static final Duration LAZY_FREE_TIMEOUT = Duration.ofMinutes(1);
+
+    private final CopyContext context;
+    private final LoadFiles files;
+    private final List<VerifiedServerData> servers;
+    private final LoadOptions loadOptions;
+    private final boolean hasCommands;
+    private final Map<VerifiedServerData, KeySelection> selections = new HashMap<>();
+    private final LoadExpiries expiries;
+    private final FunctionLibraryLoader libraries;
+    private final Lock tempKeyLock = new ReentrantLock();
+    private final ParallelRunner runner;
+    private final KeptKeyReporter keptKeys;
+    private final FlushDetector flushDetector;
+    private boolean mayWriteAnyKeyTwice;
+    private MemoryPlan memoryPlan = MemoryPlan.UNLIMITED;
+    private Staging staging = Staging.NONE;
+
+    /** Null except with {@code --existing keep}. */
+    private @Nullable MissingKeys missingKeys;
+
+    // What earlier attempts have done.
+    private Set<String> runIds = Set.of();
+    private int finishedRounds;
+    private int lastPublishedRound = -1;
+    private long expiredInFinishedRounds;
+
+    TargetLoader(CopyContext context, LoadFiles files, LoadOptions loadOptions, KeptKeyReporter keptKeys) {
+        this.keptKeys = keptKeys;
+        this.flushDetector = new FlushDetector(context);
+        this.context = context;
+        this.files = files;
+        this.servers = files.servers();
+        this.loadOptions = loadOptions;
+        this.hasCommands = servers.stream().anyMatch(server -> server.commandCount() > 0);
+        this.expiries = new LoadExpiries(hasCommands, loadOptions.asOfMillis(), context.wallClockMillis());
+        this.libraries = new FunctionLibraryLoader(context);
+        this.runner = files.newRunner(Runtime.getRuntime().maxMemory());
+    }
+
+    LoadFiles files() {
+        return files;
+    }
+
+    /**
+     * Changes no data. Must precede {@link #load}.
+     *
+     * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
+     */
+    MemoryPlan check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+        BitSet sharedSlots = assignSelections(primaries, progress);
+        staging = new Staging(primaries.isSharded(), context.options().existing == Existing.KEEP, sharedSlots, false);
+        if (staging.stagesAllKeys()) {
+            missingKeys = findMissing(primaries, progress);
+        }
+        try {
+            dryRun(primaries, progress);
+        } catch (FilePass.TempKeysNeededException e) {
+            staging = staging.withTempKeys();
+            dryRun(primaries, bytes -> progress.advance(0));
+        }
+        expiries.seal();
+        return memoryPlan;
+    }
+
+    private MissingKeys findMissing(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        // The target decides what has expired, and its clock may be behind.
+        long targetMillis = primaries.readFacts().stream()
+                .mapToLong(server -> server.number("server_time_usec") / 1000)
+                .min()
+                .orElse(0);
+        MissingKeys result = new MissingKeys(
+                context, staging.sharedSlots(), loadOptions.asOfMillis().isPresent() ? 0 : targetMillis);
+        CommandResolver resolver = new CommandResolver(primaries.recordsConnection());
+        for (VerifiedServerData server : servers) {
+            BitSet slots = mayWriteAnyKeyTwice ? null : server.server().slots();
+            result.readFiles(server, Objects.requireNonNull(selections.get(server)), slots, resolver, progress);
+        }
+        if (!result.isComplete()) {
+            context.warnings()
+                    .accept(
+                            "The files have more keys than this heap can track. So the load needs more time and memory, and a dry run names only some of"
+                                    + " the kept keys. Raise the heap, as with JDK_JAVA_OPTIONS=-Xmx8g");
+        }
+        flushDetector.recordBaseline(primaries);
+        result.readTarget(primaries, keptKeys, progress);
+        return result;
+    }
+
+    /** Decides which keys are taken from each server, and returns the slots that several shards have keys of. */
+    private BitSet assignSelections(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        BitSet seenSlots = new BitSet();
+        BitSet sharedSlots = new BitSet();
+        boolean haveSlots = true;
+        for (VerifiedServerData server : servers) {
+            BitSet slots = server.server().slots();
+            haveSlots &= slots != null;
+            if (slots != null) {
+                slots.stream().filter(seenSlots::get).forEach(sharedSlots::set);
+                seenSlots.or(slots);
+            }
+        }
+        KeyOwners owners = new KeyOwners(context);
+        boolean mayOverlap =
+                servers.size() > 1 && !(haveSlots && (sharedSlots.isEmpty() || loadOptions.isSingleSource()));
+        if (mayOverlap) {
+            owners.scan(files, primaries, progress);
+        }
+        mayWriteAnyKeyTwice = mayOverlap && hasCommands;
+        for (VerifiedServerData server : servers) {
+            BitSet slots = server.server().slots();
+            KeySelection selection = context.selection();
+            if (mayWriteAnyKeyTwice) {
+                selection = selection.skipping(owners.heldByOthers(server));
+            } else if (slots != null && slots.cardinality() < KeySlot.COUNT) {
+                selection = selection.skipping(key -> !slots.get(KeySlot.of(key.name())));
+            }
+            selections.put(server, selection);
+        }
+        return mayOverlap ? new BitSet() : sharedSlots;
+    }
+
+    private List<List<VerifiedServerData>> groups() {
+        if (mayWriteAnyKeyTwice || staging.includesTempKeys()) {
+            return List.of(servers);
+        }
+        List<List<VerifiedServerData>> groups = new ArrayList<>();
+        List<VerifiedServerData> sharing =
+                servers.stream().filter(this::sharesSlots).toList();
+        if (!sharing.isEmpty()) {
+            groups.add(sharing); // first, because it takes longest
+        }
+        servers.stream().filter(server -> !sharesSlots(server)).forEach(server -> groups.add(List.of(server)));
+        return groups;
+    }
+
+    private boolean sharesSlots(VerifiedServerData server) {
+        BitSet slots = server.server().slots();
+        return slots != null && slots.intersects(staging.sharedSlots());
+    }
+
+    private void dryRun(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+        TargetMemory memory =
+                new TargetMemory(primaries, context, loadOptions.allowsEviction(), loadOptions.ignoresMemory());
+        TargetCheck check = newCheck(primaries, memory);
+        Map<VerifiedServerData, Map<String, byte[]>> librariesByServer = new ConcurrentHashMap<>();
+        List<List<VerifiedServerData>> groups = groups();
+        boolean isParallel = runner.isParallelFor(groups.size());
+        runner.run(groups, primaries, context, progress, (assigned, nodes, sink) -> {
+            TargetCheck threadCheck = isParallel ? newCheck(nodes, memory) : check;
+            for (List<VerifiedServerData> group : assigned) {
+                for (VerifiedServerData server : group) {
+                    librariesByServer.put(server, runPass(nodes, server, threadCheck, 0, sink));
+                }
+                threadCheck.endGroup(groups.indexOf(group));
+            }
+            if (isParallel) {
+                threadCheck.mergeInto(check);
+            }
+        });
+        if (staging.stagesAllKeys() || !staging.sharedSlots().isEmpty()) {
+            check.requireKeyCommands("RENAMENX KEY");
+        }
+        if (!staging.sharedSlots().isEmpty()) {
+            check.requireKeyCommands("RENAME KEY");
+        }
+        check.finish(expiries, !staging.isNone());
+        if (!context.selection().isAll()
+                && !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
+            context.warnings()
+                    .accept("The selection takes no key of the files. Check --include, --exclude and --databases");
+        }
+        memoryPlan = memory.plan(
+                memory.isLimited() && check.canBuildCollections(), missingKeys == null || missingKeys.isComplete());
+        libraries.check(
+                primaries,
+                servers.stream()
+                        .map(server -> Objects.requireNonNull(librariesByServer.get(server)))
+                        .toList());
+    }
+
+    private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
+            throws RetryLaterException, InterruptedException {
+        long heapBytes = Runtime.getRuntime().maxMemory() / 8 / runner.threadsFor(groups().size());
+        return new TargetCheck(
+                primaries,
+                context,
+                new MemoryEstimator(
+                        memory,
+                        primaries,
+                        context,
+                        heapBytes,
+                        hasCommands,
+                        missingKeys == null ? key -> true : missingKeys::isMissing));
+    }
+
+    private Map<String, byte[]> runPass(
+            TargetNodes primaries,
+            VerifiedServerData server,
+            @Nullable TargetCheck check,
+            int round,
+            ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        KeySelection selection = Objects.requireNonNull(selections.get(server)).withStaging(staging);
+        return new FilePass(
+                        new FilePass.Target(
+                                primaries,
+                                context,
+                                selection,
+                                check,
+                                missingKeys == null
+                                        ? null
+                                        : missingKeys.filterForRound(server, round, memoryPlan.rounds()),
+                                new MemoryGuard(memoryPlan, primaries, context),
+                                loadOptions.allowsEviction(),
+                                tempKeyLock),
+                        expiries,
+                        progress)
+                .run(server);
+    }
+
+    /** Returns how many keys had expired. */
+    long load(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+        if (missingKeys == null) {
+            awaitLazyFree(primaries, progress);
+            flushDetector.reset();
+        }
+        flushDetector.beginAttempt(primaries);
+        long evictedBefore = readEvictedCount(primaries);
+        Set<String> currentRunIds = primaries.readFacts().stream()
+                .map(server -> server.text("run_id"))
+                .collect(Collectors.toSet());
+        // The application may have consumed the keys of finished rounds. Only a new primary may lack them.
+        if (missingKeys == null || !currentRunIds.equals(runIds) || currentRunIds.contains("")) {
+            runIds = currentRunIds;
+            finishedRounds = 0;
+            expiredInFinishedRounds = 0;
+        }
+        libraries.load(primaries);
+        MemoryGuard guard = new MemoryGuard(memoryPlan, primaries, context);
+        ProgressSink divided = progress.dividedBy(memoryPlan.rounds());
+        ProgressSink roundProgress = bytes -> {
+            divided.advance(bytes);
+            guard.poll();
+        };
+        for (int round = finishedRounds; round < memoryPlan.rounds(); round = ++finishedRounds) {
+            expiries.resetExpiredCount();
+            try {
+                loadRound(round, primaries, roundProgress);
+            } catch (OperatorNeededException e) {
+                checkEvictions(primaries, evictedBefore); // a command may have failed on a key that was evicted
+                throw e;
+            }
+            finalizeExpiries(primaries, roundProgress);
+            if (!loadOptions.allowsEviction() || round == memoryPlan.rounds() - 1) {
+                checkEvictions(primaries, evictedBefore);
+            }
+            if (missingKeys != null) {
+                flushDetector.requireNoFlush(primaries); // a key may have only its later writes
+                // In a repeated round the load meets its own keys.
+                TargetKeyScan.PageHandler occupied =
+                        round > lastPublishedRound ? keptKeys : (primary, database, keys) -> {};
+                lastPublishedRound = Math.max(lastPublishedRound, round);
+                new StagedKeys(primaries, staging, progress).publish(missingKeys::mayBeMissing, occupied);
+            }
+            expiredInFinishedRounds += expiries.expiredCount();
+        }
+        flushDetector.requireNoFlush(primaries);
+        return expiredInFinishedRounds + (missingKeys == null ? 0 : missingKeys.skippedAsExpired());
+    }
+
+    private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        // Commands may temporarily need more memory than their keys do in the end, and a memory guard sees only its
+        // own thread's writes.
+        boolean sequential = !memoryPlan.allowsParallelLoads()
+                && (hasCommands || !memoryPlan.guardedNodes().isEmpty());
+        (sequential ? ParallelRunner.SEQUENTIAL : runner)
+                .run(groups(), primaries, context, progress, (assigned, nodes, sink) -> {
+                    for (List<VerifiedServerData> group : assigned) {
+                        loadGroup(group, round, nodes, sink);
+                    }
+                });
+    }
+
+    private void loadGroup(List<VerifiedServerData> group, int round, TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        for (VerifiedServerData server : group) {
+            runPass(primaries, server, null, round, progress);
+            if (staging.includesTempKeys() || sharesSlots(server)) {
+                BitSet importing = server.server().importing();
+                new StagedKeys(primaries, staging, progress)
+                        .finishShard(name -> importing.get(context.selection().sourceSlot(name)));
+            }
+        }
+    }
+
+    private void finalizeExpiries(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        if (expiries.areProvisional()) {
+            KeySelection selection = context.selection().withStaging(staging.afterShards());
+            expiries.startFinalizing();
+            runner.run(slotsByNode(primaries, selection), primaries, context, progress, (assigned, nodes, sink) -> {
+                for (BitSet slots : assigned) {
+                    expiries.finalizeTimes(nodes, slots, selection, context.newKeySet(), sink);
+                }
+            });
+        }
+    }
+
+    /** Removes the selected keys that the target has. */
+    void removeSelected(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+        runner.run(
+                slotsByNode(primaries, context.selection()), primaries, context, progress, (assigned, nodes, sink) -> {
+                    for (BitSet slots : assigned) {
+                        sink.runScan(
+                                new TargetSweep(nodes, slots, context.selection()).deletionScan(-1, slot -> false));
+                    }
+                });
+    }
+
+    /** Splits the slots so that a walk over each part scans one node, unless keys are renamed and may be anywhere. */
+    private static List<BitSet> slotsByNode(TargetNodes primaries, KeySelection selection) {
+        if (!primaries.isSharded() || selection.mapping().renamesKeys()) {
+            return List.of(SlotSets.all());
+        }
+        Map<TargetNode, BitSet> parts = new LinkedHashMap<>();
+        for (int slot = 0; slot < KeySlot.COUNT; slot++) {
+            parts.computeIfAbsent(primaries.nodeOf(slot), primary -> new BitSet())
+                    .set(slot);
+        }
+        return List.copyOf(parts.values());
+    }
+
+    /** Removes the temporary keys that this load, or an earlier one, has left. */
+    void removeLeftovers(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        new LargeValueWriter(primaries, context.selection()).removeLeftovers(slot -> true);
+        boolean usesStaging = !staging.isNone() || context.options().existing == Existing.KEEP;
+        if (usesStaging && new StagedKeys(primaries, staging, progress).removeAll() > 0) {
+            awaitLazyFree(primaries, progress);
+        }
+    }
+
+    void warnOfLeftovers(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        if (new StagedKeys(primaries, staging, progress).anyExist()) {
+            context.warnings()
+                    .accept(
+                            "An unfinished load has left keys that begin with lockstep:load:. A dry run counts their memory as used; the load removes them first");
+        }
+    }
+
+    /** A server frees removed keys in the background, and until then they count for its maxmemory. */
+    private void awaitLazyFree(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        long startNanos = context.nowNanos();
+        while (context.nowNanos() - startNanos < LAZY_FREE_TIMEOUT.toNanos()
+                && primaries.readFacts().stream()
+                        .anyMatch(server ->
+                                server.number("maxmemory") > 0 && server.number("lazyfree_pending_objects") > 0)) {
+            progress.advance(0);
+            Thread.sleep(POLL_MILLIS);
+        }
+    }
+
+    private void checkEvictions(TargetNodes primaries, long evictedBefore)
+            throws RetryLaterException, InterruptedException {
+        long evicted = readEvictedCount(primaries) - evictedBefore;
+        String message = "The target has evicted " + evicted + " keys during the load";
+        if (evicted > 0 && !loadOptions.allowsEviction()) {
+            throw new OperatorNeededException(message + ". Raise its maxmemory, or use --allow-eviction for a cache");
+        }
+        if (evicted > 0) {
+            context.warnings()
+                    .accept(message
+                            + (hasCommands
+                                    ? ". A key that the files write again after its eviction has only those later writes"
+                                    : ""));
+        }
+    }
+
+    private static long readEvictedCount(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        return primaries.readFacts().stream()
+                .mapToLong(server -> server.number("evicted_keys"))
+                .sum();
+    }
+}

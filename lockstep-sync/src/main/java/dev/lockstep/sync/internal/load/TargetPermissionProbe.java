@@ -1,0 +1,209 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Checks that the target knows and permits the commands of a load, without running any. Confined to one thread. */
+final class TargetPermissionProbe {
+
+    /* A server checks a command's name, arity and permissions when it queues it in a MULTI. That needs no special permission, and works
+     * before Redis 7.0 too. The transaction is discarded by closing its connection. For a user who may not use MULTI, ACL DRYRUN is the
+     * fallback. */
+
+    /** The queue counts for the server's client-query-buffer-limit, which is at least 1 MB. */
+    private static final int MAX_QUEUED_BYTES = 256 << 10;
+
+    private static final int MAX_ARG_BYTES = 4 << 10;
+    private static final RespCommand MULTI = RespCommand.of("MULTI");
+
+    private static final Pattern REFUSAL = Pattern.compile(
+            "^NOPERM|no permissions|unknown (sub)?command|not found|wrong number of arguments",
+            Pattern.CASE_INSENSITIVE);
+
+    private final CopyContext context;
+    private final Map<TargetNode, NodePermissions> nodes = new HashMap<>();
+
+    TargetPermissionProbe(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
+        this.context = context;
+        for (TargetNode primary : primaries.all()) {
+            nodes.put(primary, new NodePermissions(primary));
+        }
+    }
+
+    /** The error for an unknown command echoes its first arguments, which may be secret. */
+    static String withoutArguments(Reply.Failure failure) {
+        return failure.text().replaceFirst("(?s),? with args beginning with.*", "");
+    }
+
+    /** Notes a command that the load will send. This or a later call throws if the node refuses it. */
+    void require(TargetNode primary, RespCommand args) throws RetryLaterException, InterruptedException {
+        Objects.requireNonNull(nodes.get(primary)).require(args);
+    }
+
+    /** Notes a command that every primary may be sent. */
+    void require(String... args) throws RetryLaterException, InterruptedException {
+        for (NodePermissions node : nodes.values()) {
+            node.require(RespCommand.of(args));
+        }
+    }
+
+    /** Whether no primary is known to refuse a command. */
+    boolean isPermitted(String... args) throws RetryLaterException, InterruptedException {
+        for (NodePermissions node : nodes.values()) {
+            if (node.findRefusals(List.of(RespCommand.of(args))).get(0) != null) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** @throws OperatorNeededException names the commands that a primary refuses */
+    void verifyPending() throws RetryLaterException, InterruptedException {
+        for (NodePermissions node : nodes.values()) {
+            node.probePending();
+        }
+    }
+
+    private final class NodePermissions {
+        private final TargetNode primary;
+        private final Set<String> seenCommands = new HashSet<>();
+        private final List<RespCommand> pending = new ArrayList<>();
+        private final @Nullable String transactionRefusal;
+        private final @Nullable String user;
+        private final boolean canAccessAllKeys;
+        private long pendingBytes;
+
+        NodePermissions(TargetNode primary) throws RetryLaterException, InterruptedException {
+            this.primary = primary;
+            try (TargetNode separate = context.connectExtra(primary)) {
+                Reply reply = separate.connection().callOrError(MULTI);
+                if (!(reply instanceof Reply.Failure)) {
+                    reply = separate.connection().callOrError("EXEC");
+                }
+                transactionRefusal = reply instanceof Reply.Failure failure ? withoutArguments(failure) : null;
+            }
+            user = transactionRefusal == null
+                    ? null
+                    : primary.connection().callOrError("ACL", "WHOAMI").string();
+            canAccessAllKeys =
+                    findRefusals(List.of(RespCommand.of("INCR", "\u0001"), RespCommand.of("INCR", "~any key~")))
+                            .stream()
+                            .allMatch(Objects::isNull);
+        }
+
+        void require(RespCommand args) throws RetryLaterException, InterruptedException {
+            String name = args.name();
+            if (name.equals("MULTI")) {
+                if (transactionRefusal != null) {
+                    throw permissionError(Map.of("MULTI and EXEC", transactionRefusal));
+                }
+                return;
+            }
+            boolean isSelect = name.equals("SELECT");
+            boolean isNew = seenCommands.add(isSelect || name.equals("XGROUP") ? name + " " + args.text(1) : name);
+            if (isNew || (!canAccessAllKeys && !isSelect)) {
+                byte[][] truncated = new byte[args.argCount()][];
+                for (int i = 0; i < truncated.length; i++) {
+                    truncated[i] = new byte[Math.min(MAX_ARG_BYTES, args.view(i).remaining())];
+                    args.view(i).get(truncated[i]);
+                    pendingBytes += 32 + truncated[i].length;
+                }
+                pending.add(RespCommand.of(truncated));
+            }
+            if (pendingBytes > MAX_QUEUED_BYTES) {
+                probePending();
+            }
+        }
+
+        void probePending() throws RetryLaterException, InterruptedException {
+            if (pending.isEmpty()) {
+                return;
+            }
+            Map<String, String> refused = new LinkedHashMap<>();
+            List<@Nullable String> refusals = findRefusals(pending);
+            for (int i = 0; i < pending.size(); i++) {
+                String reason = refusals.get(i);
+                if (reason != null) {
+                    refused.putIfAbsent(pending.get(i).name(), reason);
+                }
+            }
+            if (!refused.isEmpty()) {
+                throw permissionError(refused);
+            }
+            pending.clear();
+            pendingBytes = 0;
+        }
+
+        private OperatorNeededException permissionError(Map<String, String> commands) {
+            return new OperatorNeededException(
+                    "The load needs " + String.join(", ", commands.keySet()) + ", and " + primary.address()
+                            + " refuses that: " + commands.values().iterator().next()
+                            + ". Grant its user these commands and their keys, or choose a target that has not renamed them");
+        }
+
+        /** For each command, why the node refuses it; null if it does not, or if that cannot be found out. */
+        List<@Nullable String> findRefusals(List<RespCommand> commands)
+                throws RetryLaterException, InterruptedException {
+            List<Reply> replies = transactionRefusal == null ? probeByQueueing(commands) : probeByAclDryRun(commands);
+            if (replies.isEmpty()) {
+                context.warnings()
+                        .accept("It could not be checked whether " + primary.address()
+                                + " permits the commands of the load. Its user needs +multi +exec for that");
+            }
+            List<@Nullable String> refusals = new ArrayList<>();
+            for (int i = 0; i < commands.size(); i++) {
+                String text = replies.isEmpty()
+                        ? ""
+                        : replies.get(i) instanceof Reply.Failure failure
+                                ? withoutArguments(failure)
+                                : String.valueOf(replies.get(i).string());
+                refusals.add(REFUSAL.matcher(text).find() ? text : null);
+            }
+            return refusals;
+        }
+
+        private List<Reply> probeByQueueing(List<RespCommand> commands)
+                throws RetryLaterException, InterruptedException {
+            try (TargetNode separate = context.connectExtra(primary)) {
+                // Nothing is sent to a proxy that would run it at once.
+                boolean queues = separate.connection().callOrError(MULTI) instanceof Reply.Status
+                        && "QUEUED"
+                                .equals(separate.connection()
+                                        .callOrError("INFO", "server")
+                                        .string());
+                return queues ? separate.connection().callAll(commands) : List.of();
+            }
+        }
+
+        private List<Reply> probeByAclDryRun(List<RespCommand> commands)
+                throws RetryLaterException, InterruptedException {
+            if (user == null
+                    || !"OK"
+                            .equals(primary.connection()
+                                    .callOrError("ACL", "DRYRUN", user, "PING")
+                                    .string())) {
+                return List.of();
+            }
+            String name = user;
+            return primary.connection()
+                    .callAll(commands.stream()
+                            .map(command -> command.prefixedWith("ACL", "DRYRUN", name))
+                            .toList());
+        }
+    }
+}

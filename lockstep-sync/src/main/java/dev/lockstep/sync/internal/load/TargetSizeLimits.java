@@ -1,0 +1,104 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.stream.IntStream;
+
+/** Checks the commands of a load, and the strings that they build, against the target's size limits. Confined to one thread. */
+final class TargetSizeLimits {
+
+    /** No server can be set to take less. */
+    private static final long MIN_LIMIT_BYTES = 1 << 20;
+
+    private static final int MAX_TRACKED_STRINGS = 10_000;
+
+    private static final String MAX_BULK_LEN = "proto-max-bulk-len";
+    private static final String QUERY_BUFFER_LIMIT = "client-query-buffer-limit";
+
+    private final CopyContext context;
+    private final Map<String, Long> limits = new HashMap<>();
+
+    /** An LRU map from key to {@code [database, minimum length]}, to follow growth by APPEND. */
+    private final Map<ByteBuffer, long[]> recentStrings = new LinkedHashMap<>(16, 0.75f, true);
+
+    TargetSizeLimits(CopyContext context) {
+        this.context = context;
+    }
+
+    /**
+     * @param payloadBytes the size of one more argument that {@code command} omits
+     * @throws OperatorNeededException if the node will refuse the command
+     */
+    void checkArguments(TargetNode primary, RespCommand command, long payloadBytes)
+            throws RetryLaterException, InterruptedException {
+        long longest = payloadBytes;
+        for (int i = 0; i < command.argCount() && command.totalBytes() > MIN_LIMIT_BYTES; i++) {
+            longest = Math.max(longest, command.view(i).remaining());
+        }
+        requireWithinLimit(primary, command, longest, MAX_BULK_LEN);
+        requireWithinLimit(primary, command, longest, QUERY_BUFFER_LIMIT);
+    }
+
+    /** As {@link #checkArguments}, for the string value that an AOF command produces. */
+    void checkResultingString(TargetNode primary, int database, RespCommand command)
+            throws RetryLaterException, InterruptedException {
+        if (command.argEquals(0, "SETRANGE")) {
+            requireWithinLimit(
+                    primary, command, command.number(2) + command.view(3).remaining(), MAX_BULK_LEN);
+        } else if (command.argEquals(0, "SETBIT")) {
+            requireWithinLimit(primary, command, command.number(2) / Byte.SIZE + 1, MAX_BULK_LEN);
+        } else if (command.argEquals(0, "APPEND")
+                || (command.argEquals(0, "SET") && command.view(2).remaining() > MIN_LIMIT_BYTES / 16)) {
+            ByteBuffer key = ByteBuffer.wrap(command.bytes(1));
+            long[] before = recentStrings.get(key);
+            long length = command.view(2).remaining()
+                    + (before != null && before[0] == database && command.argEquals(0, "APPEND") ? before[1] : 0);
+            requireWithinLimit(primary, command, length, MAX_BULK_LEN);
+            recentStrings.put(key, new long[] {database, length});
+            if (recentStrings.size() > MAX_TRACKED_STRINGS) {
+                recentStrings.remove(recentStrings.keySet().iterator().next());
+            }
+        } else if (command.argEquals(0, "SWAPDB")) {
+            clearTrackedStrings();
+        } else if (!recentStrings.isEmpty() && !command.argEquals(0, "PEXPIREAT")) {
+            IntStream.range(1, command.argCount()).forEach(index -> recentStrings.remove(command.view(index)));
+        }
+    }
+
+    /** Call this when any string may have changed. */
+    void clearTrackedStrings() {
+        recentStrings.clear();
+    }
+
+    private void requireWithinLimit(TargetNode primary, RespCommand command, long length, String setting)
+            throws RetryLaterException, InterruptedException {
+        if (length <= MIN_LIMIT_BYTES) {
+            return;
+        }
+        Long limit = limits.get(primary.address() + setting);
+        if (limit == null) {
+            String value = primary.connection().setting(setting);
+            limit = value != null && value.matches("\\d{1,18}") ? Long.parseLong(value) : -1;
+            limits.put(primary.address() + setting, limit);
+        }
+        if (limit < 0 && setting.equals(MAX_BULK_LEN)) {
+            context.warnings()
+                    .accept("The files have values of more than 1 MB, and it could not be checked whether "
+                            + primary.address() + " takes them: it does not tell its " + MAX_BULK_LEN);
+        } else if (limit >= 0 && length > limit) {
+            throw new OperatorNeededException(command.name() + " of the key '"
+                    + KeyText.abbreviate(command.bytes(1))
+                    + "' needs " + length + " bytes in one piece, and " + primary.address() + " takes " + limit
+                    + ". Raise its " + setting
+                    + ", or leave the key out with --exclude");
+        }
+    }
+}

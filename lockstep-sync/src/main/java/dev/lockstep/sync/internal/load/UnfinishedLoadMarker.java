@@ -1,0 +1,72 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A key in the target that exists while a load of files is incomplete, so that a later load can detect partial data. Its value is the start
+ * time and the key selection. Confined to one thread.
+ */
+final class UnfinishedLoadMarker {
+    private final CopyContext context;
+    private final String key;
+    /** The value left by an earlier load; null if there was none. */
+    private final @Nullable String earlierMarker;
+
+    UnfinishedLoadMarker(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
+        this.context = context;
+        this.key = primaries.metadataKeys().unfinishedLoadKey();
+        this.earlierMarker =
+                primaries.recordsConnection().callOrError("GET", key).string();
+    }
+
+    boolean existedAtStart() {
+        return earlierMarker != null;
+    }
+
+    private boolean earlierLoadSelected(KeySelection selection) {
+        return earlierMarker != null && earlierMarker.endsWith(" of " + selection);
+    }
+
+    /** @throws OperatorNeededException if a load that keeps the target's keys would surely keep some of the earlier one */
+    void checkForKeep() {
+        String problem = "The load at " + earlierMarker
+                + " has not finished. Its keys may have old values, and expiry times that are thousands of years too late";
+        String deleteCommand = "DEL '" + key + "' at the target";
+        if (earlierLoadSelected(KeySelection.ALL) || earlierLoadSelected(context.selection())) {
+            throw new OperatorNeededException(problem
+                    + ", and --existing keep would keep them. Repeat that load with --existing replace, which also"
+                    + " removes what applications have written to the selected keys since. Or accept them with "
+                    + deleteCommand);
+        }
+        if (earlierMarker != null) {
+            context.warnings()
+                    .accept(problem + ". Repeat it with --existing replace, or remove them and run " + deleteCommand);
+        }
+    }
+
+    /** Call this before a load that writes keys directly under their final names. */
+    void set(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        if (coversEarlier()) {
+            Instant now = Instant.ofEpochMilli(context.wallClockMillis().getAsLong());
+            primaries.recordsConnection().call("SET", key, now + " of " + context.selection());
+        }
+    }
+
+    /** Call this after such a load. */
+    void clear(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        if (coversEarlier()) {
+            primaries.recordsConnection().call("DEL", key);
+        }
+    }
+
+    /** Whether this load replaces all keys of the earlier one, so that it may overwrite and delete the key. */
+    private boolean coversEarlier() {
+        return earlierMarker == null || context.selection().isAll() || earlierLoadSelected(context.selection());
+    }
+}

@@ -1,0 +1,111 @@
+package dev.lockstep.sync.internal.preflight;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.topology.NodeAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+
+/**
+ * Checks that the source or the target permits the commands with which both are compared before a cut-over (the switch of the application
+ * to the target).
+ */
+final class ComparisonPermissions {
+
+    private static final String GRANT_ADVICE = "Grant what the user mover has in docs/permissions.md";
+
+    /** The comparison sends these two only to a server that knows them. */
+    private static final RespCommand OPTIONAL_COMMANDS_INFO =
+            RespCommand.of("COMMAND", "INFO", "PEXPIRETIME", "FUNCTION");
+
+    /** Each reads one type. A comparison can do without it if no key has that type. */
+    private static final List<RespCommand> READ_COMMANDS_BY_TYPE = Stream.of(
+                    "GETRANGE k 0 1",
+                    "LLEN k",
+                    "LRANGE k 0 1",
+                    "SCARD k",
+                    "SMEMBERS k",
+                    "SSCAN k 0",
+                    "HLEN k",
+                    "HGETALL k",
+                    "HSCAN k 0",
+                    "ZCARD k",
+                    "ZRANGE k 0 1",
+                    "XLEN k",
+                    "XRANGE k - +",
+                    "XINFO STREAM k",
+                    "XPENDING k g")
+            .map(line -> RespCommand.of(line.split(" ", -1)))
+            .toList();
+
+    private ComparisonPermissions() {}
+
+    /** The findings of the first primary that has some. */
+    static List<Finding> check(String side, ServerAccess access) throws RetryLaterException, InterruptedException {
+        for (NodeAddress node : access.primaries()) {
+            try (ServerConnection probe = access.probe(node)) {
+                Reply commandInfo = Readiness.call(probe, OPTIONAL_COMMANDS_INFO);
+                if (commandInfo instanceof Reply.Failure failure) {
+                    return List.of(new Finding(
+                            Weight.FAILS,
+                            "At " + node + " of the " + side + " the comparison may not call COMMAND INFO ("
+                                    + failure.text() + ")",
+                            GRANT_ADVICE));
+                }
+                List<RespCommand> requiredCommands = requiredCommands(commandInfo);
+                ServerFacts.Permissions permissions = new ServerInspection(probe)
+                        .probePermissions(Stream.concat(requiredCommands.stream(), READ_COMMANDS_BY_TYPE.stream())
+                                .toList());
+                List<Finding> findings = evaluate(node + " of the " + side, permissions, requiredCommands);
+                if (!findings.isEmpty()) {
+                    return findings;
+                }
+            }
+        }
+        return List.of(new Finding(Weight.OK, "The comparison can read the " + side, ""));
+    }
+
+    private static List<RespCommand> requiredCommands(Reply commandInfo) {
+        List<RespCommand> requiredCommands = new ArrayList<>(List.of(
+                RespCommand.of("SCAN", "0"),
+                RespCommand.of("TYPE", "k"),
+                RespCommand.of("TIME"),
+                RespCommand.of(commandInfo.element(0).elements().isEmpty() ? "PTTL" : "PEXPIRETIME", "k")));
+        if (!commandInfo.element(1).elements().isEmpty()) {
+            requiredCommands.add(RespCommand.of("FUNCTION", "LIST"));
+        }
+        return requiredCommands;
+    }
+
+    private static List<Finding> evaluate(
+            String server, ServerFacts.Permissions permissions, List<RespCommand> requiredCommands) {
+        List<String> refused = new ArrayList<>(permissions.denied());
+        refused.addAll(permissions.absent());
+        // Without MULTI and ACL DRYRUN nothing could be tried.
+        if (refused.remove("multi")
+                || (refused.isEmpty() && !permissions.unknown().isEmpty())) {
+            return List.of(Finding.unchecked(
+                    "It could not be found out whether the comparison may read " + server,
+                    "Run lockstep verify before the cut-over"));
+        }
+        if (refused.isEmpty()) {
+            return List.of();
+        }
+        boolean fails = requiredCommands.stream()
+                .anyMatch(command -> refused.contains(command.name().toLowerCase(Locale.ROOT)));
+        return List.of(new Finding(
+                fails ? Weight.FAILS : Weight.WARNING,
+                "At " + server + " the comparison may not call " + String.join(", ", refused)
+                        + (fails ? "" : ": the cut-over fails if a key needs one of them"),
+                GRANT_ADVICE,
+                !fails));
+    }
+}

@@ -1,0 +1,111 @@
+package dev.lockstep.sync.internal.preflight;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.Way;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.source.ChangeDetection;
+import dev.lockstep.sync.internal.source.PsyncSupport;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The decision whether a source is copied by PSYNC, as a replica would copy it, or key by key with DUMP and RESTORE.
+ *
+ * @param refusal why the source cannot be copied by PSYNC; empty if it can, or if that is not known
+ */
+public record CopyMethod(Kind kind, String refusal) {
+
+    /* Only a permanent refusal, or the user's choice, leads to a key-by-key copy, which has weaker guarantees. A copy that has started by
+     * PSYNC never switches to it: its user relies on the order of writes, and can grant a lost permission again. */
+
+    enum Kind {
+        PSYNC,
+        KEYWISE,
+        /** The source refuses PSYNC, but the target holds a copy that was made by it. */
+        PSYNC_REVOKED,
+        /** The source refuses the command that the user has named. */
+        WRONG_PSYNC_NAME,
+        /** The user wants PSYNC, and the source refuses it. */
+        PSYNC_REFUSED,
+        /** The user wants a copy key by key. */
+        KEYWISE_CHOSEN,
+        /** The user wants a copy key by key, but the target holds one that was made by PSYNC. */
+        KEYWISE_CHOSEN_TOO_LATE
+    }
+
+    private static final String KEYWISE_GUARANTEE =
+            "Each value in the target is one that the source had, and the target is equal once writes rest; but keys arrive in"
+                    + " any order, and transactions not as one";
+
+    /** @param records the target's records of a copy from this source */
+    static CopyMethod of(Way requested, PsyncSupport support, boolean isPsyncRenamed, List<ShardRecord> records) {
+        boolean startedByPsync = records.stream().anyMatch(record -> !record.isKeywise());
+        if (requested == Way.KEY_BY_KEY) {
+            return new CopyMethod(startedByPsync ? Kind.KEYWISE_CHOSEN_TOO_LATE : Kind.KEYWISE_CHOSEN, "");
+        }
+        Kind ifRefused = isPsyncRenamed
+                ? Kind.WRONG_PSYNC_NAME
+                : startedByPsync ? Kind.PSYNC_REVOKED : requested == Way.PSYNC ? Kind.PSYNC_REFUSED : Kind.KEYWISE;
+        return switch (support.verdict()) {
+            case SUPPORTED -> new CopyMethod(Kind.PSYNC, "");
+            case UNKNOWN, NOT_READY ->
+                records.isEmpty() || ifRefused != Kind.KEYWISE
+                        ? new CopyMethod(Kind.PSYNC, "")
+                        : new CopyMethod(Kind.KEYWISE, "it did so when this copy began");
+            case REFUSED -> new CopyMethod(ifRefused, support.reason());
+        };
+    }
+
+    public boolean isKeywise() {
+        return kind == Kind.KEYWISE || kind == Kind.KEYWISE_CHOSEN;
+    }
+
+    /** The finding that prevents the copy; null if there is none. */
+    public @Nullable Finding blockingFinding(MetadataKeys metadataKeys) {
+        return switch (kind) {
+            case PSYNC, KEYWISE, KEYWISE_CHOSEN -> null;
+            case PSYNC_REFUSED ->
+                new Finding(
+                        Weight.FAILS,
+                        "The source refuses PSYNC (" + refusal + "), which --way psync asks for",
+                        "Allow +psync and +replconf, or leave out --way for a copy key by key, which promises less");
+            case KEYWISE_CHOSEN_TOO_LATE ->
+                new Finding(
+                        Weight.FAILS,
+                        "This copy was begun by PSYNC, and cannot go on key by key",
+                        "Leave out --way. Or, for a new copy key by key, delete the keys of the target that begin with "
+                                + metadataKeys.prefix());
+            case PSYNC_REVOKED ->
+                new Finding(
+                        Weight.FAILS,
+                        "This copy was begun by PSYNC, which the source refuses now (" + refusal + ")",
+                        "Allow it again. Or, for a copy key by key, which promises less, delete the keys of the target that"
+                                + " begin with " + metadataKeys.prefix());
+            case WRONG_PSYNC_NAME ->
+                new Finding(
+                        Weight.FAILS,
+                        "The source does not replicate under the name that was given (" + refusal + ")",
+                        "Correct --psync-command, or leave it out for a copy key by key. If each node has another name, give"
+                                + " --psync-command-at with the address that this message shows");
+        };
+    }
+
+    /** Explains to the user why the copy is made key by key, and what it guarantees. */
+    public Finding keywiseWarning(ChangeDetection detection) {
+        if (kind == Kind.KEYWISE_CHOSEN) {
+            return new Finding(
+                    Weight.WARNING,
+                    "The source is copied key by key, as --way asks. " + detection.describe() + ". "
+                            + KEYWISE_GUARANTEE,
+                    "See docs/sync-limits.md#copying-without-psync");
+        }
+        return new Finding(
+                Weight.WARNING,
+                "The source refuses PSYNC (" + refusal + "), so it is copied key by key. " + detection.describe() + ". "
+                        + KEYWISE_GUARANTEE,
+                "For a copy in the source's order, allow +psync and +replconf, or give the name of a renamed PSYNC with"
+                        + " --psync-command. See docs/sync-limits.md#copying-without-psync");
+    }
+}

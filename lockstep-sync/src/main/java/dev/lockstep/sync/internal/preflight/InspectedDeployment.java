@@ -1,0 +1,177 @@
+package dev.lockstep.sync.internal.preflight;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.sink.CopyMetadata.Field;
+import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.sync.internal.sink.CopyRegistry;
+import dev.lockstep.sync.internal.sink.DeploymentIdentity;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.ErrorCode;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The identity of a source or target, and the copies that are recorded in it, as read before a copy begins. Immutable.
+ *
+ * @param configuredAddress its seed addresses and primary name, as the user gave them
+ * @param replicationIds the current and previous replication IDs of its primaries
+ * @param storedRecord its record of the copy with the requested name
+ * @param copies its records of all copies into it
+ * @param registry its registry of named copies
+ * @param refusal the error with which it refuses to show these records; null if it shows them
+ */
+public record InspectedDeployment(
+        String configuredAddress,
+        DeploymentIdentity identity,
+        Set<String> replicationIds,
+        CopyRecord storedRecord,
+        Map<MetadataKeys, CopyRecord> copies,
+        CopyRegistry.Listing registry,
+        @Nullable String refusal) {
+
+    /** Whether a copy into this server's deployment was stopped because its source had lost its data. */
+    static boolean hasRecordedLoss(ServerConnection slotZeroOwner, MetadataKeys metadataKeys)
+            throws RetryLaterException, InterruptedException {
+        return slotZeroOwner
+                        .callOrError("HGET", metadataKeys.checkpointKey(0), Field.LOST.name())
+                        .string()
+                != null;
+    }
+
+    /** @param primaries their INFO; the topology may still have the replication ID that one had while it loaded its data */
+    static InspectedDeployment read(ServerAccess access, List<ServerFacts> primaries, MetadataKeys metadataKeys)
+            throws RetryLaterException, InterruptedException {
+        Set<String> replicationIds = new HashSet<>();
+        access.shards().forEach(shard -> replicationIds.addAll(ShardNodes.replicationIds(shard)));
+        primaries.stream()
+                .flatMap(server -> Stream.of(server.text("master_replid"), server.text("master_replid2")))
+                .filter(replicationId -> !replicationId.matches("0*"))
+                .forEach(replicationIds::add);
+        try (ServerConnection probe =
+                access.probe(ShardNodes.primary(access.shards().get(0)).address())) {
+            Reply records = readFromSlotZero(access, probe, "HGETALL", MetadataKeys.UNNAMED.recordsKey());
+            CopyRegistry.Listing registry = CopyRegistry.Listing.of(
+                    records,
+                    metadataKeys.isNamed()
+                            ? readFromSlotZero(access, probe, "GET", MetadataKeys.UNNAMED.leaseOwnerKey())
+                            : null);
+            Map<MetadataKeys, CopyRecord> copies = new LinkedHashMap<>();
+            copies.put(MetadataKeys.UNNAMED, CopyRecord.parse(records, MetadataKeys.UNNAMED));
+            for (String name : registry.entries().keySet()) {
+                MetadataKeys keysOfCopy = new MetadataKeys(name);
+                Reply record = readFromSlotZero(access, probe, "HGETALL", keysOfCopy.recordsKey());
+                copies.put(keysOfCopy, CopyRecord.parse(record, keysOfCopy));
+            }
+            String nodes = access.isSharded()
+                    ? Readiness.call(probe, RespCommand.of("CLUSTER", "NODES")).string()
+                    : "";
+            return new InspectedDeployment(
+                    DeploymentIdentity.configuredAddress(access.deployment()),
+                    DeploymentIdentity.of(access, nodes == null ? "" : nodes),
+                    replicationIds,
+                    copies.getOrDefault(metadataKeys, CopyRecord.EMPTY),
+                    copies,
+                    registry,
+                    records instanceof Reply.Failure failure
+                            ? probe.node() + " does not say whether it is the target of a copy itself: "
+                                    + failure.text()
+                                    + (failure.is(ErrorCode.NOPERM)
+                                            ? ". Grant its user +hgetall and ~" + MetadataKeys.PREFIX + "*"
+                                            : "")
+                            : null);
+        }
+    }
+
+    /** Reads a key of slot 0, even while that slot migrates. Only a permanent error is returned as a reply. */
+    private static Reply readFromSlotZero(ServerAccess access, ServerConnection owner, String... args)
+            throws RetryLaterException, InterruptedException {
+        if (access.isSharded() && access.topology().shardOf(0) == null) {
+            return Reply.Nil.NIL; // no copy can have left a record
+        }
+        RespCommand command = RespCommand.of(args);
+        Reply reply = owner.callOrError(command);
+        if (reply instanceof Reply.Failure failure && failure.is(ErrorCode.ASK)) {
+            for (Shard shard : access.shards()) {
+                try (ServerConnection other =
+                        access.probe(ShardNodes.primary(shard).address())) {
+                    Reply imported = other.callAll(List.of(RespCommand.of("ASKING"), command))
+                            .get(1);
+                    if (!(imported instanceof Reply.Failure)) {
+                        return imported;
+                    }
+                }
+            }
+            // A user who may not call ASKING is refused for as long as the slot moves.
+            return reply;
+        }
+        return Readiness.throwIfTransient(reply, owner, command);
+    }
+
+    /**
+     * Whether a copy came from this deployment: its replication ID is known here, or one of its servers remains. A copy that names no
+     * source counts too.
+     */
+    public boolean isSourceOf(CopyRecord copy) {
+        DeploymentIdentity from = copy.source();
+        return copy.hasAnyReplicationId(replicationIds) || from == null || from.isSame(identity);
+    }
+
+    /** Checks a copy with this selection against the existing copies into this source and into its target. */
+    List<Finding> checkOtherCopies(InspectedDeployment target, KeySelection selection) {
+        List<Finding> findings = new ArrayList<>();
+        for (InspectedDeployment side : List.of(this, target)) {
+            if (side.refusal != null) {
+                findings.add(Finding.unchecked(side.refusal, ""));
+            }
+        }
+        // Unless the two copies take disjoint keys, each write would loop for ever.
+        copies.entrySet().stream()
+                .filter(copy -> formsLoop(copy.getValue(), target, selection))
+                .findFirst()
+                .ifPresent(copy -> findings.add(new Finding(
+                        Weight.FAILS,
+                        "The source is itself a copy of the target, so that every write would go round for ever. If that copy has ended, "
+                                + "delete the keys of the source that begin with "
+                                + copy.getKey().prefix()
+                                + "; a cut-over does it. If it goes on, choose keys that it leaves out",
+                        "")));
+        findings.addAll(target.checkSharedTarget(selection));
+        return findings;
+    }
+
+    private static boolean formsLoop(CopyRecord copy, InspectedDeployment target, KeySelection selection) {
+        DeploymentIdentity from = copy.source();
+        boolean isFromTarget =
+                copy.hasAnyReplicationId(target.replicationIds()) || (from != null && from.isSame(target.identity()));
+
+        return isFromTarget && selection.mayShareKeys(CopyRecord.parseSelection(copy.selection()));
+    }
+
+    /** What the other copies into this deployment mean for a new copy with this selection. */
+    private List<Finding> checkSharedTarget(KeySelection selection) {
+        String rejection = registry.rejectionReason(selection);
+        if (rejection != null) {
+            return List.of(new Finding(Weight.FAILS, rejection, ""));
+        }
+        List<String> others = registry.otherNames(selection.metadataKeys());
+        return others.isEmpty()
+                ? List.of()
+                : List.of(new Finding(Weight.OK, "No key of this copy can meet one of the copies " + others, ""));
+    }
+}

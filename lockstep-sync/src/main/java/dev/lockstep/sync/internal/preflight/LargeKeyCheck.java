@@ -1,0 +1,105 @@
+package dev.lockstep.sync.internal.preflight;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.source.ValueSizeLimit;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Scans a bounded number of source keys for values that are too large for a key-by-key copy, which holds each value in the heap. Confined
+ * to one thread.
+ */
+final class LargeKeyCheck {
+
+    /** For all nodes together. A page costs two round trips. */
+    private static final int MAX_PAGES = 200;
+
+    private static final int MAX_REPORTED_KEYS = 10;
+
+    private final KeySelection selection;
+    private final long heapBytes;
+    private final List<Finding> findings = new ArrayList<>();
+    private long scannedKeys;
+    private boolean isIncomplete;
+
+    private LargeKeyCheck(KeySelection selection, long heapBytes) {
+        this.selection = selection;
+        this.heapBytes = heapBytes;
+    }
+
+    /** @param selection by the source's names */
+    static List<Finding> find(ServerAccess source, List<ServerFacts> primaries, KeySelection selection, long heapBytes)
+            throws RetryLaterException, InterruptedException {
+        long maxBytes = ValueSizeLimit.maxBytes(heapBytes);
+        // No key is larger than its server. A server that hides its memory reports 0.
+        List<ServerFacts> candidates = primaries.stream()
+                .filter(server -> server.number("used_memory") == 0 || server.number("used_memory") > maxBytes)
+                .toList();
+        LargeKeyCheck search = new LargeKeyCheck(selection, heapBytes);
+        String subject = "a key larger than " + (maxBytes >> 20) + " MiB, at which a copy key by key ends";
+        for (ServerFacts server : candidates) {
+            try (ServerConnection probe = source.probe(server.address())) {
+                search.scan(probe, server, Math.max(1, MAX_PAGES / candidates.size()));
+            } catch (ErrorReplyException e) {
+                search.findings.add(
+                        Finding.unchecked("sync could not look for " + subject + ": " + e.getMessage(), ""));
+                return search.findings;
+            }
+        }
+        if (search.isIncomplete) {
+            search.findings.add(Finding.unchecked(
+                    "sync looked at only " + PreflightChecks.formatNumber(search.scannedKeys) + " keys for " + subject,
+                    "redis-cli --memkeys looks at all of them"));
+        }
+        return search.findings;
+    }
+
+    private void scan(ServerConnection node, ServerFacts server, int maxPages)
+            throws RetryLaterException, InterruptedException {
+        int pages = 0;
+        for (int database : server.keysByDatabase().keySet()) {
+            if (!selection.hasDatabase(database)) {
+                continue;
+            }
+            String cursor = ScanPage.START;
+            do {
+                if (pages++ == maxPages) {
+                    isIncomplete = true;
+                    return;
+                }
+                ScanPage page = node.scan(database, cursor);
+                cursor = page.cursor();
+                scannedKeys += page.keys().size();
+                measure(node, database, page.keys());
+            } while (!cursor.equals(ScanPage.START));
+        }
+    }
+
+    private void measure(ServerConnection node, int database, List<byte[]> page)
+            throws RetryLaterException, InterruptedException {
+        List<byte[]> names =
+                page.stream().filter(name -> selection.selects(database, name)).toList();
+        List<Reply> sizes = ValueCompatibilityCheck.callForEach(
+                node, database, names, name -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), name));
+        for (int i = 0; i < names.size() && findings.size() < MAX_REPORTED_KEYS; i++) {
+            long size = sizes.get(i).number(0);
+            if (size > ValueSizeLimit.maxBytes(heapBytes)) {
+                DatabaseKey key = DatabaseKey.of(database, names.get(i));
+                findings.add(new Finding(Weight.FAILS, ValueSizeLimit.tooLargeMessage(key, size, heapBytes), ""));
+            }
+        }
+    }
+}

@@ -1,0 +1,125 @@
+package dev.lockstep.sync.internal.preflight;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.CommandProbe;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.SharedLibraries;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.ErrorCode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/**
+ * Probes whether a target supports what a copy needs, with commands that change nothing. Neither INFO nor an ACL shows what a proxy
+ * refuses.
+ */
+final class TargetProbes {
+
+    private static final Pattern RESTORE_HAS_RUN = Pattern.compile("(?i)payload|checksum|bad data|BUSYKEY");
+
+    private TargetProbes() {}
+
+    /** A copy keeps a checkpoint in each slot. */
+    static List<Finding> checkAllSlotsServed(ServerAccess target) {
+        List<SlotRange> unserved = target.isSharded() ? target.topology().uncovered() : List.of();
+        return unserved.isEmpty()
+                ? List.of()
+                : List.of(new Finding(
+                        Weight.FAILS,
+                        "No shard of the target serves the slots " + SlotRange.text(unserved) + "; expected all 16,384",
+                        "Give them to a shard, such as with redis-cli --cluster fix"));
+    }
+
+    /**
+     * Detects a cluster behind a proxy. Unless the target is known to be a cluster, a PSYNC copy writes its checkpoint and keys of any slot
+     * in one transaction.
+     */
+    static List<Finding> checkHiddenCluster(ServerAccess target, MetadataKeys metadataKeys)
+            throws RetryLaterException, InterruptedException {
+        if (target.isSharded()) {
+            return List.of();
+        }
+        try (ServerConnection probe = target.probe(target.primaries().get(0))) {
+            List<Reply> replies = new ArrayList<>(probe.callAll(List.of(
+                    RespCommand.of("MULTI"),
+                    RespCommand.of("HGET", metadataKeys.recordsKey(), "none"),
+                    RespCommand.of("HGET", metadataKeys.checkpointKey(8192), "none"),
+                    RespCommand.of("HGET", metadataKeys.checkpointKey(16383), "none"),
+                    RespCommand.of("EXEC"))));
+            replies.addAll(replies.get(replies.size() - 1).elements());
+            for (Reply reply : replies) {
+                if (reply instanceof Reply.Failure failure && failure.text().contains("CROSSSLOT")) {
+                    return List.of(new Finding(
+                            Weight.FAILS,
+                            probe.node()
+                                    + " of the target looks like one server, but refuses a transaction across slots ("
+                                    + failure.text() + "), as a proxy in front of a cluster does",
+                            "Give the cluster's own address with redis-cluster://, or choose --way key-by-key"));
+                }
+            }
+        }
+        return List.of();
+    }
+
+    /** Reports nothing for a missing permission, which the permission check covers. */
+    static List<Finding> checkRestore(ServerAccess target, MetadataKeys metadataKeys) throws InterruptedException {
+        try {
+            NodeAddress node = target.primaries().get(0);
+            String refusal = CommandProbe.findRefusal(target, node, "RESTORE", () -> {
+                try (ServerConnection probe = target.probe(node)) {
+                    // A one-byte payload is invalid, so nothing is written.
+                    if (probe.callOrError("RESTORE", metadataKeys.recordsKey(), "0", "x")
+                                    instanceof Reply.Failure failure
+                            && !failure.is(ErrorCode.NOPERM)
+                            && !RESTORE_HAS_RUN.matcher(failure.text()).find()) {
+                        CommandProbe.requireSuccess(failure, node, "RESTORE");
+                    }
+                }
+            });
+            return refusal == null
+                    ? List.of()
+                    : List.of(new Finding(
+                            Weight.FAILS,
+                            "The target refuses RESTORE, by which sync writes the values (" + refusal + ")",
+                            "Ask its provider for the command, or choose another target"));
+        } catch (RetryLaterException e) {
+            return List.of(Finding.unchecked(
+                    "It could not be found out whether the target takes RESTORE: " + e.getMessage(),
+                    "Ask again later"));
+        }
+    }
+
+    /** Finds function libraries of the source that conflict with those in a target which several named copies share. */
+    static List<Finding> checkLibraries(ServerAccess source, ServerAccess target, MetadataKeys metadataKeys)
+            throws RetryLaterException, InterruptedException {
+        List<Finding> findings = new ArrayList<>();
+        if (metadataKeys.isNamed()) {
+            try (ServerConnection from = source.probe(source.primaries().get(0));
+                    ServerConnection to = target.probe(target.primaries().get(0))) {
+                if (to.callOrError("FUNCTION", "LIST").elements().isEmpty()) {
+                    return findings;
+                }
+                for (Reply library :
+                        from.callOrError("FUNCTION", "LIST", "WITHCODE").elements()) {
+                    String name = library.field("library_name").string();
+                    byte[] code = library.field("library_code").bytes();
+                    String conflict = name == null || code == null
+                            ? null
+                            : SharedLibraries.findConflict(to, metadataKeys, name, code);
+                    if (conflict != null) {
+                        findings.add(new Finding(Weight.FAILS, conflict, ""));
+                    }
+                }
+            }
+        }
+        return findings;
+    }
+}

@@ -1,0 +1,283 @@
+package dev.lockstep.sync.internal.preflight;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.rdb.ConvertedValue;
+import dev.lockstep.sync.internal.rdb.DumpPayload;
+import dev.lockstep.sync.internal.rdb.FormatGap;
+import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Keyspace;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+
+/** Finds values of the source that the target cannot hold: converts a bounded number of them as the copy would. Confined to one thread. */
+final class ValueCompatibilityCheck {
+
+    /** For all nodes together. A page costs four round trips, unless its values are large. */
+    private static final int MAX_PAGES = 100;
+
+    /** DUMP holds up the source's clients for a time that grows with the value. */
+    private static final long MAX_VALUE_BYTES = 1 << 20;
+
+    private static final long BATCH_BYTES = 4 << 20;
+    private static final long MAX_TOTAL_BYTES = 128 << 20;
+    private static final int MODULE_TYPE_LENGTH = 9;
+    private static final int MAX_REPORTED_KEYS = 10;
+
+    private final RdbFormat targetFormat;
+    private final Set<Loss> allowedLosses;
+    private final KeySelection selection;
+    private final int nodeCount;
+    private final List<Finding> refusals = new ArrayList<>();
+    private final Map<String, DatabaseKey> firstKeyByWarning = new LinkedHashMap<>();
+
+    private final List<String> scanErrors = new ArrayList<>();
+    private long refusedCount;
+    private long keysWithExpiringFields;
+    private long totalKeys;
+    private long scannedKeys;
+    private long skippedKeys;
+    private boolean isIncomplete;
+    private int pagesLeft;
+    private long bytesLeft;
+
+    private ValueCompatibilityCheck(
+            RdbFormat targetFormat, Set<Loss> allowedLosses, KeySelection selection, int nodeCount) {
+        this.targetFormat = targetFormat;
+        this.allowedLosses = allowedLosses;
+        this.selection = selection;
+        this.nodeCount = nodeCount;
+    }
+
+    /** Returns no findings if the RDB formats are fully compatible, or unknown: {@link PreflightChecks} reports both cases. */
+    static List<Finding> run(CopyOptions options, ServerAccess from, ServerAccess to)
+            throws RetryLaterException, InterruptedException {
+        List<NodeAddress> sources = from.primaries();
+        RdbFormat targetFormat;
+        try (ServerConnection probe = to.probe(to.primaries().get(0))) {
+            targetFormat = new ServerInspection(probe).format();
+        }
+        if (targetFormat == null) {
+            return List.of();
+        }
+        ValueCompatibilityCheck check = new ValueCompatibilityCheck(
+                targetFormat, options.allowedLosses, options.selection.withoutMapping(), sources.size());
+        boolean anyScanned = false;
+        int libraries = 0;
+        for (NodeAddress node : sources) {
+            try (ServerConnection probe = from.probe(node)) {
+                RdbFormat source = new ServerInspection(probe).format();
+                FormatGap gap = source == null ? null : FormatGap.between(source, targetFormat);
+                if (gap != null && gap.lacksFunctions()) {
+                    libraries = Math.max(libraries, new ServerInspection(probe).libraryCount());
+                }
+                if (gap != null && (gap.lacksTypes() || !gap.losses().isEmpty())) {
+                    check.scanNode(probe, gap);
+                    anyScanned = true;
+                }
+            }
+        }
+        List<Finding> findings = new ArrayList<>(anyScanned ? check.findings() : List.of());
+        if (libraries > 0) {
+            findings.add(new Finding(
+                    Weight.FAILS,
+                    "The source has function libraries (" + libraries
+                            + "), and a target before Redis 7.0 has no functions",
+                    "Remove them at the source with FUNCTION DELETE, or choose a newer target"));
+        }
+        return findings;
+    }
+
+    private void scanNode(ServerConnection node, FormatGap gap) throws RetryLaterException, InterruptedException {
+        pagesLeft = Math.max(1, MAX_PAGES / nodeCount);
+        bytesLeft = MAX_TOTAL_BYTES / nodeCount;
+        try {
+            for (Keyspace keyspace : node.keyspace()) {
+                if (selection.hasDatabase(keyspace.database())) {
+                    scanDatabase(node, keyspace, gap);
+                }
+            }
+        } catch (OperatorNeededException e) {
+            scanErrors.add(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private void scanDatabase(ServerConnection node, Keyspace keyspace, FormatGap gap)
+            throws RetryLaterException, InterruptedException {
+        int database = keyspace.database();
+        boolean checksHashes =
+                keyspace.withExpiringFields() != 0 && gap.losses().contains(Loss.FIELD_EXPIRY);
+        boolean checksSets = gap.losses().contains(Loss.MEMBER_EXPIRY);
+        boolean checksStreams =
+                gap.losses().contains(Loss.DUPLICATE_IDS) || gap.losses().contains(Loss.RELEASED_ENTRIES);
+        if (!checksHashes && !checksSets && !checksStreams && !gap.lacksTypes()) {
+            return;
+        }
+        keysWithExpiringFields += checksHashes ? Math.max(0, keyspace.withExpiringFields()) : 0;
+        totalKeys += keyspace.keys();
+        Map<String, Boolean> mayLoseParts = Map.of(
+                "string",
+                false,
+                "list",
+                false,
+                "zset",
+                false,
+                "hash",
+                checksHashes,
+                "set",
+                checksSets,
+                "stream",
+                checksStreams);
+        String cursor = ScanPage.START;
+        do {
+            if (pagesLeft-- <= 0) {
+                isIncomplete = true;
+                return;
+            }
+            ScanPage page = node.scan(database, cursor);
+            cursor = page.cursor();
+            scannedKeys += page.keys().size();
+            List<byte[]> names = page.keys().stream()
+                    .filter(name -> selection.selects(database, name))
+                    .toList();
+            List<Reply> types = callForEach(node, database, names, name -> RespCommand.of(ascii("TYPE"), name));
+            List<byte[]> candidates = new ArrayList<>();
+            for (int i = 0; i < names.size(); i++) {
+                String type = String.valueOf(types.get(i).string());
+                if (!passesByType(DatabaseKey.of(database, names.get(i)), type)) {
+                    continue;
+                }
+                // The name of a module's type has nine characters. Such a value may hide its size, and is never
+                // rewritten.
+                if (mayLoseParts.getOrDefault(type, gap.lacksTypes() && type.length() != MODULE_TYPE_LENGTH)) {
+                    candidates.add(names.get(i));
+                }
+            }
+            convertSmallValues(node, database, candidates);
+        } while (!cursor.equals(ScanPage.START));
+    }
+
+    private void convertSmallValues(ServerConnection node, int database, List<byte[]> names)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> sizes =
+                callForEach(node, database, names, name -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), name));
+        List<byte[]> small = new ArrayList<>();
+        long batchBytes = 0;
+        for (int i = 0; i < names.size(); i++) {
+            long size = sizes.get(i).number(0);
+            if (size > Math.min(MAX_VALUE_BYTES, bytesLeft)) {
+                skippedKeys++;
+                continue;
+            }
+            small.add(names.get(i));
+            bytesLeft -= size;
+            batchBytes += size;
+            if (batchBytes >= BATCH_BYTES) {
+                convert(node, database, small);
+                small.clear();
+                batchBytes = 0;
+            }
+        }
+        convert(node, database, small);
+    }
+
+    private void convert(ServerConnection node, int database, List<byte[]> names)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> payloads = callForEach(node, database, names, name -> RespCommand.of(ascii("DUMP"), name));
+        for (int i = 0; i < names.size(); i++) {
+            byte[] payload = payloads.get(i).bytes();
+            DatabaseKey key = DatabaseKey.of(database, names.get(i));
+            try {
+                if (payload != null) {
+                    DumpPayload.convert(payload, targetFormat, allowedLosses)
+                            .warnings()
+                            .forEach(warning -> firstKeyByWarning.putIfAbsent(warning, key));
+                }
+            } catch (OperatorNeededException e) {
+                refuse(key, e);
+            }
+        }
+    }
+
+    /** Checks a key by its type alone. That needs no DUMP, so the value may have any size. */
+    private boolean passesByType(DatabaseKey key, String type) {
+        try {
+            ConvertedValue.requireType(type, targetFormat);
+            return true;
+        } catch (OperatorNeededException e) {
+            refuse(key, e);
+            return false;
+        }
+    }
+
+    private void refuse(DatabaseKey key, OperatorNeededException e) {
+        if (refusedCount++ < MAX_REPORTED_KEYS) {
+            String reason = String.valueOf(e.getMessage()).replaceFirst("\\.$", "");
+            refusals.add(new Finding(Weight.FAILS, "The " + key + " cannot be copied: " + reason, ""));
+        }
+    }
+
+    /** One command for each key, in a pipeline. */
+    static List<Reply> callForEach(
+            ServerConnection node, int database, List<byte[]> names, Function<byte[], RespCommand> command)
+            throws RetryLaterException, InterruptedException {
+        return names.isEmpty()
+                ? List.of()
+                : node.callInDatabase(database, names.stream().map(command).toList(), Reply.Failure::isSlotMove);
+    }
+
+    private List<Finding> findings() {
+        List<Finding> findings = new ArrayList<>(refusals);
+        if (refusedCount > MAX_REPORTED_KEYS) {
+            findings.add(
+                    new Finding(Weight.FAILS, (refusedCount - MAX_REPORTED_KEYS) + " more keys cannot be copied", ""));
+        }
+        firstKeyByWarning.forEach((warning, key) ->
+                findings.add(new Finding(Weight.WARNING, warning + ". One of them is the " + key, "")));
+        if (!scanErrors.isEmpty()) {
+            findings.add(
+                    Finding.unchecked(
+                            "sync could not look for values that the target cannot hold: " + scanErrors.get(0),
+                            "It needs +scan +type +memory|usage +dump at the source for that. The copy itself checks every value"));
+        }
+        if (isIncomplete || skippedKeys > 0) {
+            findings.add(Finding.unchecked(
+                    "sync only sampled the values: it went over " + scannedKeys + " of " + totalKeys
+                            + " keys, and left " + skippedKeys + " of these unread for their size",
+                    "The copy itself checks every value of the snapshot before it writes one"));
+        }
+        if ((isIncomplete || skippedKeys > 0 || !scanErrors.isEmpty())
+                && keysWithExpiringFields > 0
+                && !allowedLosses.contains(Loss.FIELD_EXPIRY)) {
+            // The count includes the keys that a pattern leaves out, and at some servers the sets.
+            boolean isCertain = selection.filter().isAll() && !allowedLosses.contains(Loss.MEMBER_EXPIRY);
+            findings.add(new Finding(
+                    isCertain ? Weight.FAILS : Weight.WARNING,
+                    "INFO of the source counts " + keysWithExpiringFields
+                            + " values with fields that expire, which the target cannot hold",
+                    "Accept the loss with --lose field-expiry, or leave the keys out with --exclude"));
+        }
+        if (findings.isEmpty()) {
+            findings.add(new Finding(Weight.OK, "The source has no value now that the target cannot hold", ""));
+        }
+        return findings;
+    }
+}

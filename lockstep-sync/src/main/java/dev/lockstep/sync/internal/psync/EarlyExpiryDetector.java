@@ -1,0 +1,384 @@
+package dev.lockstep.sync.internal.psync;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandEffect;
+import dev.lockstep.sync.internal.command.CommandFilter;
+import dev.lockstep.sync.internal.command.CrossSlotRule;
+import dev.lockstep.sync.internal.command.EffectDecision;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.TargetCapabilities;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.KeyHashSet;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.ExpiryGrace;
+import dev.lockstep.sync.internal.sink.MemoryBudget;
+import dev.lockstep.sync.internal.sink.MemoryBudget.Use;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.topology.SlotRange;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects keys that expired too early in the target while a formerly live copy lags, and marks them as suspect, so that they are copied
+ * again. Confined to one thread.
+ */
+final class EarlyExpiryDetector {
+    /* While a copy lags, expiry times are extended by a long grace period. But an older key has its true time, and may expire in the target
+     * although the source has renewed it. So each key is looked up in the target when the stream first uses it. An existing key gets grace.
+     * A missing key may be new, so that this very command creates it. Or it has expired in the target. A command such as RPUSH then starts
+     * a new key there, although it adds to the old one at the source. That does no harm unless the source renews the key: otherwise the key
+     * expires at the source too, and the stream deletes it. So a missing key becomes suspect only once the source renews it, or computes
+     * another key from it. A key that a command replaces as a whole equals the source's.
+     *
+     * All this happens before the units (commands or transactions) are applied, so the suspect keys are stored before any crash can lose
+     * them.
+     *
+     * Memory is bounded. A present key may be forgotten: it is looked up again, and at worst counts as missing. A missing key may not,
+     * since the target has it once a command has created it. So with too many, all keys but the present ones count as missing. */
+
+    /** With more keys, a scan of all keys restores the true times. */
+    private static final int MAX_KEYS_WITH_GRACE = 100_000;
+
+    private static final byte[] PEXPIREAT = ascii("PEXPIREAT");
+
+    private final TargetNodes primaries;
+    private final SuspectKeys suspectKeys;
+    private final KeySelection selection;
+    private final TargetCapabilities shape;
+    private final CopyContext context;
+    private KeyHashSet present;
+
+    /** Null once there were too many. */
+    private @Nullable KeyHashSet missing;
+
+    private final Set<Integer> flushedDatabases = new HashSet<>();
+    private final BitSet flushedSlots = new BitSet();
+    private boolean allFlushed;
+    private @Nullable Set<DatabaseKey> withGrace;
+
+    /** @param startsWithoutGrace whether no key has grace when it begins */
+    EarlyExpiryDetector(
+            TargetNodes primaries, SuspectKeys suspectKeys, CopyContext context, boolean startsWithoutGrace) {
+        this.primaries = primaries;
+        this.suspectKeys = suspectKeys;
+        this.selection = context.selection();
+        this.shape = context.shape();
+        this.context = context;
+        this.present = context.newKeySet();
+        this.missing = context.newKeySet();
+        this.withGrace = startsWithoutGrace ? new LinkedHashSet<>() : null;
+    }
+
+    /**
+     * Checks the keys of some units, before any of them is applied.
+     *
+     * @param addsGrace whether existing keys get grace; false while the true times are being restored
+     */
+    void check(List<ReplicationUnit> units, boolean addsGrace) throws RetryLaterException, InterruptedException {
+        forgetIfFull();
+        lookUpNewKeys(units, addsGrace);
+        for (ReplicationUnit unit : units) {
+            for (int i = 0; i < unit.commandCount(); i++) {
+                RespCommand args = selectedPart(unit, i);
+                ReplicatedCommand command = args == null ? null : ReplicatedCommand.of(args);
+                if (args != null && command != null && command.replicatedAs() == null) {
+                    track(command, args, unit.database(i));
+                }
+            }
+        }
+    }
+
+    private void forgetIfFull() {
+        if (present.size() > KeyHashSet.maxKeysForTable(context.memory().bytesPerShard(Use.PRESENT_KEYS))) {
+            present = context.newKeySet();
+        }
+        if (missing != null
+                && missing.size() > KeyHashSet.maxKeysForTable(context.memory().bytesPerShard(Use.MISSING_KEYS))) {
+            missing = null;
+        }
+    }
+
+    /** Asks the target about the keys that are named for the first time, including those that these units create. */
+    private void lookUpNewKeys(List<ReplicationUnit> units, boolean addsGrace)
+            throws RetryLaterException, InterruptedException {
+        Map<DatabaseKey, ServerConnection> nodeByKey = new LinkedHashMap<>();
+        Set<DatabaseKey> replacedHere = new HashSet<>();
+        for (ReplicationUnit unit : units) {
+            for (int i = 0; i < unit.commandCount(); i++) {
+                RespCommand args = selectedPart(unit, i);
+                if (args == null) {
+                    continue;
+                }
+                ReplicatedCommand command = ReplicatedCommand.of(args);
+                int[] keyIndexes = keyIndexes(command, args);
+                Set<Integer> replaced = command == null ? Set.of() : replacedKeyIndexes(command, args, keyIndexes);
+                for (int keyIndex : keyIndexes) {
+                    DatabaseKey key = new DatabaseKey(unit.database(i), args.view(keyIndex));
+                    if (!selection.selectsUserKey(key)) {
+                        continue;
+                    }
+                    if (replaced.contains(keyIndex)) {
+                        replacedHere.add(key);
+                    } else if (!isKnown(key) && !replacedHere.contains(key) && !nodeByKey.containsKey(key)) {
+                        int slot = primaries.isSharded() ? args.slot(keyIndex) : 0;
+                        nodeByKey.put(
+                                DatabaseKey.of(key.database(), args.bytes(keyIndex)),
+                                primaries.nodeOf(slot).connection());
+                    }
+                }
+            }
+        }
+        if (nodeByKey.isEmpty()) {
+            return;
+        }
+        List<ExpiryQuery.PendingExpiry> pendingExpiries =
+                sendAll(nodeByKey, (key, node) -> node.expiryQuery().send(node, key.bytes()));
+        Map<DatabaseKey, ServerConnection> needGrace = new LinkedHashMap<>();
+        List<Long> timesWithGrace = new ArrayList<>();
+        int index = 0;
+        for (Map.Entry<DatabaseKey, ServerConnection> each : nodeByKey.entrySet()) {
+            long expireAtMillis = pendingExpiries.get(index++).awaitMillis();
+            if (addsGrace && expireAtMillis >= 0 && !ExpiryGrace.hasGrace(expireAtMillis)) {
+                needGrace.put(each.getKey(), each.getValue());
+                timesWithGrace.add(ExpiryGrace.withGrace(expireAtMillis));
+            }
+            // -2: the key does not exist
+            recordExistence(each.getKey(), expireAtMillis != -2);
+        }
+        int[] next = {0};
+        List<CompletableFuture<Reply>> replies = sendAll(
+                needGrace,
+                (key, node) -> node.send(
+                        RespCommand.of(PEXPIREAT, key.bytes(), ascii(Long.toString(timesWithGrace.get(next[0]++))))));
+        index = 0;
+        for (Map.Entry<DatabaseKey, ServerConnection> each : needGrace.entrySet()) {
+            recordGrace(each.getKey());
+            if (each.getValue()
+                            .await(replies.get(index++), RespCommand.of(PEXPIREAT))
+                            .number(-2)
+                    == 0) {
+                recordExistence(each.getKey(), false); // it expired in between
+            }
+        }
+    }
+
+    private static <T> List<T> sendAll(
+            Map<DatabaseKey, ServerConnection> keys, BiFunction<DatabaseKey, ServerConnection, T> send) {
+        List<T> replies = new ArrayList<>();
+        int database = 0;
+        ServerConnection last = null;
+        for (Map.Entry<DatabaseKey, ServerConnection> each : keys.entrySet()) {
+            last = each.getValue();
+            if (each.getKey().database() != database) {
+                database = each.getKey().database();
+                last.send(RespCommand.select(database));
+            }
+            replies.add(send.apply(each.getKey(), last));
+        }
+        if (database != 0 && last != null) {
+            last.send(RespCommand.select(0)); // only a single node has several databases
+        }
+        return replies;
+    }
+
+    private void recordExistence(DatabaseKey key, boolean exists) {
+        KeyHashSet keys = exists ? present : missing;
+        if (keys != null) {
+            keys.add(key.database(), key.name().duplicate());
+        }
+    }
+
+    private boolean isKnown(DatabaseKey key) {
+        return missing == null
+                || isFlushed(key.database(), key.name())
+                || present.contains(key.database(), key.name().duplicate())
+                || missing.contains(key.database(), key.name().duplicate());
+    }
+
+    private boolean isFlushed(int database, ByteBuffer name) {
+        if (allFlushed || flushedDatabases.contains(database)) {
+            return true;
+        }
+        DatabaseKey key = new DatabaseKey(database, name);
+        return !flushedSlots.isEmpty()
+                && selection.selectsUserKey(key)
+                && flushedSlots.get(selection.sourceSlot(key.bytes()));
+    }
+
+    private boolean isMissing(int database, ByteBuffer name) {
+        return !isFlushed(database, name)
+                && (missing == null || missing.contains(database, name.duplicate()))
+                && !present.contains(database, name.duplicate());
+    }
+
+    /** Updates what is known about the keys. Commands must come in stream order. */
+    private void track(ReplicatedCommand command, RespCommand args, int database) {
+        switch (command) {
+            case FLUSHALL -> allFlushed = true;
+            case FLUSHDB -> flushedDatabases.add(database);
+            case SFLUSH -> {
+                // A malformed one stops the copy later.
+                if (EffectDecision.of(args, database, shape, 0) instanceof CommandEffect.FlushSlots flush) {
+                    flushedSlots.or(SlotRange.toSet(flush.slots()));
+                }
+            }
+            case SWAPDB ->
+                throw new DivergenceException(
+                        "databases changed places at the source while the copy was behind, and what has"
+                                + " expired in them cannot be told");
+            default -> trackKeys(command, args, database);
+        }
+    }
+
+    private void trackKeys(ReplicatedCommand command, RespCommand args, int database) {
+        int[] keys = keyIndexes(command, args);
+        boolean renews = setsExpiry(command, args) || command == ReplicatedCommand.PERSIST;
+        boolean moves = transfersExpiry(command);
+        boolean reads = moves
+                || command.crossSlotRule() == CrossSlotRule.COMPUTED
+                || command.crossSlotRule() == CrossSlotRule.TRANSFERRED;
+        Set<Integer> replaced = replacedKeyIndexes(command, args, keys);
+        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+        for (int i = 0; i < keys.length; i++) {
+            int keyIndex = keys[i];
+            boolean isInput = reads && (i == 0 || command.crossSlotRule() == CrossSlotRule.COMPUTED);
+            if (replaced.contains(keyIndex)) {
+                present.add(database, args.view(keyIndex));
+            } else if ((renews || isInput) && isMissing(database, args.view(keyIndex))) {
+                suspectKeys.add(DatabaseKey.of(database, args.bytes(keyIndex)));
+                suspectKeys.propagate(database, args);
+            }
+            if (renews || moves) {
+                recordGrace(DatabaseKey.of(database, args.bytes(keyIndex)));
+                if (otherDatabase >= 0) {
+                    recordGrace(DatabaseKey.of(otherDatabase, args.bytes(keyIndex)));
+                }
+            }
+        }
+    }
+
+    /** Whether the command gives the expiry time of one key to another. */
+    static boolean transfersExpiry(ReplicatedCommand command) {
+        return command.crossSlotRule() == CrossSlotRule.RELOCATED
+                || command.crossSlotRule() == CrossSlotRule.DUPLICATED
+                || command == ReplicatedCommand.MOVE;
+    }
+
+    /** The argument indexes of the keys that the command replaces as a whole. */
+    static Set<Integer> replacedKeyIndexes(ReplicatedCommand command, RespCommand args, int[] keys) {
+        Set<Integer> keyIndexes = new HashSet<>();
+        switch (command) {
+            case SET, MSETEX -> {
+                if (!hasOption(args, "KEEPTTL")) {
+                    addAll(keyIndexes, keys);
+                }
+            }
+            case SETEX,
+                    PSETEX,
+                    SETNX,
+                    GETSET,
+                    MSET,
+                    MSETNX,
+                    DEL,
+                    UNLINK,
+                    GETDEL,
+                    DELEX,
+                    DELIFEQ,
+                    RESTORE,
+                    RESTORE_ASKING -> addAll(keyIndexes, keys);
+            case RENAME, RENAMENX, COPY -> {
+                if (EffectDecision.destinationDatabaseOf(command, args) < 0) {
+                    keyIndexes.add(keys[1]);
+                }
+            }
+            case PFMERGE -> {
+                // it merges into its destination, and does not replace it
+            }
+            default -> {
+                if (command.crossSlotRule() == CrossSlotRule.COMPUTED && keys.length > 1) {
+                    int destination = command.keyPositions().destinationIndex(keys);
+                    keyIndexes.add(destination);
+                    for (int keyIndex : keys) {
+                        if (keyIndex != destination && args.view(keyIndex).equals(args.view(destination))) {
+                            keyIndexes.remove(destination);
+                        }
+                    }
+                }
+            }
+        }
+        return keyIndexes;
+    }
+
+    private static void addAll(Set<Integer> keyIndexes, int[] keys) {
+        for (int key : keys) {
+            keyIndexes.add(key);
+        }
+    }
+
+    static boolean setsExpiry(ReplicatedCommand command, RespCommand args) {
+        return switch (command) {
+            case EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT, SETEX, PSETEX, GETEX, RESTORE, RESTORE_ASKING, MSETEX -> true;
+            case SET -> args.argCount() > 3;
+            default -> false;
+        };
+    }
+
+    private static boolean hasOption(RespCommand args, String option) {
+        for (int i = 3; i < args.argCount(); i++) {
+            if (args.argEquals(i, option)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** The argument indexes of a command's keys; none if it is malformed, which stops the copy later. */
+    private static int[] keyIndexes(@Nullable ReplicatedCommand command, RespCommand args) {
+        return command == null || command.replicatedAs() != null
+                ? new int[0]
+                : command.keyPositions().indexesOrEmpty(args);
+    }
+
+    /** The part of a command that concerns the selected keys; null if there is none. */
+    private @Nullable RespCommand selectedPart(ReplicationUnit unit, int command) {
+        return CommandFilter.filter(unit.command(command), unit.database(command), selection)
+                .args();
+    }
+
+    private void recordGrace(DatabaseKey key) {
+        if (!selection.selectsUserKey(key)) {
+            return;
+        }
+        Set<DatabaseKey> listed = withGrace;
+        long maxKeys = Math.min(
+                MAX_KEYS_WITH_GRACE, context.memory().bytesPerShard(Use.GRACED_KEYS) / MemoryBudget.LISTED_KEY_BYTES);
+        if (listed != null && listed.add(key) && listed.size() > maxKeys) {
+            withGrace = null;
+        }
+    }
+
+    /** The keys that may have grace; null if any key may. */
+    @Nullable
+    Set<DatabaseKey> keysWithGrace() {
+        return withGrace;
+    }
+}

@@ -1,0 +1,157 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.command.EffectDecision;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.UnitMapping;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.KeyMapping;
+import dev.lockstep.sync.internal.source.KeyConflicts;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Applies the user's mapping of databases and key prefixes to replicated commands and keys, in both directions. It queries the source where
+ * merged databases make the mapping ambiguous. Confined to one thread.
+ */
+final class KeyTranslator {
+    /* If several databases become one, a write must not overwrite another database's key. The source can only say what it has now.
+     * That is enough: if the other database's key is gone by now, the stream still has its deletion. The check of that deletion then
+     * finds the first key, unless that is gone too. */
+
+    private final SourceReader source;
+    private final KeySelection selection;
+
+    KeyTranslator(SourceReader source, KeySelection selection) {
+        this.source = source;
+        this.selection = selection;
+    }
+
+    /** The target's names for keys of a selected database. */
+    List<byte[]> targetNames(List<byte[]> sourceNames) {
+        return sourceNames.stream().map(selection::nameAtTarget).toList();
+    }
+
+    /**
+     * The units with the target's databases and names.
+     *
+     * @throws OperatorNeededException if two keys would become one
+     * @throws DivergenceException if only a full copy can follow the source
+     */
+    List<ReplicationUnit> toTarget(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
+        if (selection.mapping().isIdentity()) {
+            return units;
+        }
+        if (selection.mergesDatabases()) {
+            requireNoCollision(units);
+        }
+        return units.stream().map(unit -> UnitMapping.map(unit, selection)).toList();
+    }
+
+    private void requireNoCollision(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
+        Map<Integer, Set<ByteBuffer>> written = new HashMap<>();
+        for (ReplicationUnit unit : units) {
+            for (int i = 0; i < unit.commandCount(); i++) {
+                RespCommand args = unit.command(i);
+                ReplicatedCommand command = ReplicatedCommand.of(args);
+                if (command == null) {
+                    continue;
+                }
+                int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+                int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
+                for (int keyIndex : keyIndexes) {
+                    int database = otherDatabase >= 0 && keyIndex == keyIndexes[keyIndexes.length - 1]
+                            ? otherDatabase
+                            : unit.database(i);
+                    if (!selection.mergedWith(database).isEmpty()
+                            && selection.selectsSourceKey(new DatabaseKey(database, args.view(keyIndex)))) {
+                        written.computeIfAbsent(database, any -> new HashSet<>())
+                                .add(ByteBuffer.wrap(args.bytes(keyIndex)));
+                    }
+                }
+            }
+        }
+        for (Map.Entry<Integer, Set<ByteBuffer>> keys : written.entrySet()) {
+            requireNoCollision(
+                    keys.getKey(),
+                    keys.getValue().stream().map(ByteBuffer::array).toList());
+        }
+    }
+
+    private void requireNoCollision(int database, List<byte[]> keys) throws RetryLaterException, InterruptedException {
+        for (int otherDatabase : selection.mergedWith(database)) {
+            List<byte[]> inOtherDatabase = source.existingKeys(otherDatabase, keys);
+            List<byte[]> inBothDatabases = source.existingKeys(database, inOtherDatabase);
+            if (!inBothDatabases.isEmpty()) {
+                throw new OperatorNeededException("The copy stops, because "
+                        + KeyConflicts.describeCollision(inBothDatabases.get(0), database, otherDatabase) + ". "
+                        + KeyMapping.CONFLICT_ADVICE);
+            }
+            if (!inOtherDatabase.isEmpty()) {
+                throw new DivergenceException("the " + DatabaseKey.of(database, inOtherDatabase.get(0))
+                        + " is in database " + otherDatabase + " now, and both become one");
+            }
+        }
+    }
+
+    /** As {@link SourceReader#read}, but it takes and returns the target's databases and names. */
+    List<SourceReader.Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        if (selection.mapping().isIdentity()) {
+            return source.read(keys);
+        }
+        List<SourceReader.Value> values = source.read(toSource(keys));
+        List<SourceReader.Value> missing =
+                values.stream().filter(value -> value.payload() == null).toList();
+        List<DatabaseKey> currentKeys = toSource(missing.stream()
+                .map(value -> selection.toTargetKey(value.key()))
+                .toList());
+        for (int i = 0; i < missing.size(); i++) {
+            if (!currentKeys.get(i).equals(missing.get(i).key())) {
+                throw new RetryLaterException(
+                        "the " + selection.toTargetKey(currentKeys.get(i)) + " has appeared in another database");
+            }
+        }
+        return values.stream()
+                .map(value -> new SourceReader.Value(
+                        selection.toTargetKey(value.key()),
+                        value.payload(),
+                        value.expireAtMillis(),
+                        value.replicationId(),
+                        value.offset()))
+                .toList();
+    }
+
+    /** The source's keys for keys of the target. If several databases may have one, the source is asked which one does. */
+    List<DatabaseKey> toSource(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        List<List<DatabaseKey>> candidates =
+                keys.stream().map(selection::toSourceKeys).toList();
+        Map<Integer, List<byte[]>> ambiguousByDatabase = new HashMap<>();
+        candidates.stream()
+                .filter(keyCandidates -> keyCandidates.size() > 1)
+                .flatMap(List::stream)
+                .forEach(key -> ambiguousByDatabase
+                        .computeIfAbsent(key.database(), none -> new ArrayList<>())
+                        .add(key.bytes()));
+        Set<DatabaseKey> existing = new HashSet<>();
+        for (Map.Entry<Integer, List<byte[]>> each : ambiguousByDatabase.entrySet()) {
+            source.existingKeys(each.getKey(), each.getValue())
+                    .forEach(name -> existing.add(DatabaseKey.of(each.getKey(), name)));
+        }
+        return candidates.stream()
+                .map(keyCandidates -> keyCandidates.stream()
+                        .filter(existing::contains)
+                        .findFirst()
+                        .orElse(keyCandidates.get(0)))
+                .toList();
+    }
+}

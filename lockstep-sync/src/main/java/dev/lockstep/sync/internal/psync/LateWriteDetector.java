@@ -1,0 +1,134 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.command.CommandExpiry;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import java.util.List;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects keys that expired in the target before a replicated write reached them, and marks them as suspect, so that they are copied again.
+ * Active only over high-latency links. Confined to one thread.
+ */
+final class LateWriteDetector {
+    /* The source may write to a key in its last millisecond. No lag is short enough for that, and no reply shows it: INCR and PEXPIREAT
+     * succeed, because the target creates the key again. That is rare with low latency, and common with high latency, so there the copy
+     * remembers the expiry times that it has written. The source replicates a deletion before it writes to a key that has expired. So a
+     * write without one has found the key at the source, and may have missed it in the target if its time has passed. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(LateWriteDetector.class);
+
+    private final CopySession session;
+    private final ExpiryTable table;
+    private final SuspectKeys suspectKeys;
+    private boolean enabled;
+    private boolean hasTriedToRead;
+    private boolean canReadSource = true;
+    /** By how much the target's clock is ahead of this machine's, at most. */
+    private long clockSkewMillis;
+
+    /** @param table outlives the session */
+    LateWriteDetector(CopySession session, ExpiryTable table, SuspectKeys suspectKeys) {
+        this.session = session;
+        this.table = table;
+        this.suspectKeys = suspectKeys;
+    }
+
+    /** Enables the detection, for the rest of the session, once the latency is high. */
+    void enableIfHighLatency() throws RetryLaterException, InterruptedException {
+        if (!enabled && (table.isScanned() || session.latencies().isHigh())) {
+            long localMillis = session.context().wallClockMillis().getAsLong();
+            long serverMicros = session.primaries()
+                    .recordsConnection()
+                    .call("INFO", "server")
+                    .info()
+                    .number("server_time_usec", -1);
+            clockSkewMillis = serverMicros < 0 ? 0 : serverMicros / 1_000 - localMillis;
+            enabled = true;
+        }
+    }
+
+    /** Whether it lacks the times of the keys that the target had before. */
+    boolean needsScan() {
+        return enabled && !table.isScanned();
+    }
+
+    /** Call it when a scan that began while {@link #needsScan} was true has passed all keys to {@link #recordExpiry}. */
+    void markScanned() {
+        table.markScanned();
+    }
+
+    /** @param expireAtMillis at which the key expires in the target; negative if it does not */
+    void recordExpiry(DatabaseKey key, long expireAtMillis) {
+        if (enabled) {
+            table.put(key.database(), key.name(), expireAtMillis, targetNowMillis());
+        }
+    }
+
+    /** The target has executed these commands, in this order. */
+    void onCommitted(List<TargetCommand> commands) throws InterruptedException {
+        if (enabled) {
+            long targetNowMillis = targetNowMillis();
+            for (TargetCommand each : commands) {
+                ReplicatedCommand command = ReplicatedCommand.of(each.args());
+                if (command != null) {
+                    track(command, each.args(), each.database(), targetNowMillis);
+                }
+            }
+        }
+    }
+
+    private void track(ReplicatedCommand command, RespCommand args, int database, long targetNowMillis)
+            throws InterruptedException {
+        int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
+        Set<Integer> replaced = EarlyExpiryDetector.replacedKeyIndexes(command, args, keyIndexes);
+        long newExpireAtMillis = command == ReplicatedCommand.HPEXPIREAT || command == ReplicatedCommand.HSETEX
+                ? ExpiryTable.UNKNOWN // a field's time
+                : CommandExpiry.expireAtMillis(command, args).orElse(ExpiryTable.UNKNOWN);
+        for (int keyIndex : keyIndexes) {
+            long expireAtMillis = table.remove(database, args.view(keyIndex));
+            if (replaced.contains(keyIndex)) {
+                expireAtMillis = ExpiryTable.UNKNOWN;
+            } else if (expireAtMillis != ExpiryTable.UNKNOWN && expireAtMillis <= targetNowMillis) {
+                markSuspect(DatabaseKey.of(database, args.bytes(keyIndex)));
+            }
+            if (newExpireAtMillis != ExpiryTable.UNKNOWN || command == ReplicatedCommand.PERSIST) {
+                expireAtMillis = newExpireAtMillis;
+            }
+            if (EarlyExpiryDetector.transfersExpiry(command)) {
+                newExpireAtMillis = expireAtMillis; // the second key gets the time of the first
+            }
+            if (expireAtMillis != ExpiryTable.UNKNOWN) {
+                table.put(database, args.view(keyIndex), expireAtMillis, targetNowMillis);
+            }
+        }
+    }
+
+    /** Tests once that the source allows reading keys. If not, each suspect key would cost a full copy. */
+    private void markSuspect(DatabaseKey key) throws InterruptedException {
+        if (!hasTriedToRead) {
+            hasTriedToRead = true;
+            try {
+                new KeyTranslator(session.reader(), session.context().selection()).read(List.of(key));
+            } catch (DivergenceException e) {
+                canReadSource = false;
+                LOG.warn("Keys that expire in the target just before a write to them may differ: {}", e.getMessage());
+            } catch (RetryLaterException e) {
+                // the repair tries again
+            }
+        }
+        if (canReadSource) {
+            suspectKeys.add(key);
+        }
+    }
+
+    private long targetNowMillis() {
+        return session.context().wallClockMillis().getAsLong() + clockSkewMillis;
+    }
+}

@@ -1,0 +1,26 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.server.RoundTripTime;
+
+/** The round-trip times from this process to a source shard and to the target. */
+record Latencies(RoundTripTime source, RoundTripTime target) {
+
+    private static final long HIGH_LATENCY_MILLIS = 20;
+
+    RoundTripTime total() {
+        return new RoundTripTime(source.millis() + target.millis());
+    }
+
+    boolean isHigh() {
+        return total().millis() >= HIGH_LATENCY_MILLIS;
+    }
+
+    /**
+     * How long network latency alone may delay a write. The write waits for the preceding batch, and then for its own. While the copy lags,
+     * each of the two also looks up its keys in the target, extends their expiry times, stores the keys that may differ, and queries the
+     * source's offset.
+     */
+    long allowanceMillis() {
+        return 10 * target.millis() + 4 * source.millis();
+    }
+}

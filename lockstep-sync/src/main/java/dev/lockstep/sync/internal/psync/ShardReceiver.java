@@ -1,0 +1,243 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.source.PsyncSource;
+import dev.lockstep.sync.internal.source.SourceListener;
+import dev.lockstep.sync.internal.source.SourceState;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.spool.StreamStart;
+import dev.lockstep.topology.NodeAddress;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Owns one source shard's replication connection and its spool, the on-disk buffer that the connection fills. A generation is one snapshot
+ * in the spool, with the stream that follows it. Serves one {@link ShardCopy}. Thread-safe.
+ */
+final class ShardReceiver implements SourceListener, AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ShardReceiver.class);
+
+    /** How long to wait for the first byte of a snapshot. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private final Spool spool;
+    private final PsyncSource source;
+
+    private boolean started;
+    private volatile @Nullable Generation activeGeneration;
+    /** The generation that the source last refused to continue. */
+    private volatile @Nullable Generation refusedGeneration;
+
+    private volatile String lastError = "";
+    /** Why the last snapshot did not arrive; empty once one has. Outlasts the start of the next try. */
+    private volatile String snapshotError = "";
+
+    private volatile boolean snapshotArriving;
+    private volatile @Nullable String stopReason;
+
+    /** @param source makes the source, with this object as its listener */
+    ShardReceiver(Spool spool, Function<SourceListener, PsyncSource> source) {
+        this.spool = spool;
+        this.source = source.apply(this);
+    }
+
+    /** The generation from which the copy resumes, and how. */
+    record Resumed(ResumeDecision decision, Generation generation) {}
+
+    /**
+     * Resumes from the target's record: see {@link ResumeDecision}.
+     *
+     * @param record null if the target has none
+     * @param maxAppliedOffset how far any slot of the target has come in the stream since that record's full copy began; -1 if none has
+     */
+    Resumed resume(@Nullable ShardRecord record, long maxAppliedOffset)
+            throws IOException, RetryLaterException, InterruptedException {
+        checkStopped();
+        Generation current = spool.current();
+        ResumeDecision decision = ResumeDecision.of(record, spoolState(record, current), maxAppliedOffset >= 0);
+        Generation next = switch (decision) {
+            case CONTINUE_STREAM, RESUME_SNAPSHOT, START_OVER -> Objects.requireNonNull(current);
+            case REQUEST_STREAM -> requestStream(Objects.requireNonNull(record), current);
+            case REQUEST_SNAPSHOT -> requestSnapshot(current);
+        };
+        if (decision == ResumeDecision.CONTINUE_STREAM || decision == ResumeDecision.REQUEST_STREAM) {
+            next.setAppliedOffset(maxAppliedOffset);
+        }
+        if (decision == ResumeDecision.REQUEST_STREAM && started) {
+            source.reconnect("the target stands elsewhere");
+        }
+        start();
+        return new Resumed(decision, next);
+    }
+
+    private Generation requestStream(ShardRecord record, @Nullable Generation current) throws IOException {
+        if (current != null) {
+            spool.abandon(current, "the target stands elsewhere");
+        }
+        return spool.beginStream(new StreamStart(record.replicationId(), record.offset(), record.database()));
+    }
+
+    private Generation requestSnapshot(@Nullable Generation current) throws RetryLaterException, InterruptedException {
+        if (current != null) {
+            spool.abandon(current, "a full copy is needed");
+        }
+        if (started) {
+            source.reconnect("a full copy is needed");
+        }
+        start();
+        return awaitSnapshot();
+    }
+
+    private ResumeDecision.SpoolState spoolState(@Nullable ShardRecord record, @Nullable Generation current) {
+        Generation former = refusedGeneration;
+        boolean wasRefused =
+                record != null && former != null && former.hasPassed(record.replicationId(), record.offset());
+        return new ResumeDecision.SpoolState(
+                record != null && current != null && current.contains(record.replicationId(), record.offset()),
+                current == null || current.snapshot() == null ? null : current.id(),
+                wasRefused);
+    }
+
+    /** Switches to this generation, and discards the one that was used before. */
+    void activate(Generation generation) {
+        Generation before = activeGeneration;
+        activeGeneration = generation;
+        if (before != null && before != generation) {
+            before.discard("it was replaced");
+        }
+    }
+
+    /** Discards an unusable generation, so that the source is asked again. */
+    void abandon(Generation generation, String reason) {
+        spool.abandon(generation, reason);
+    }
+
+    private void start() {
+        if (!started) {
+            started = true;
+            source.start();
+        }
+    }
+
+    private synchronized Generation awaitSnapshot() throws RetryLaterException, InterruptedException {
+        for (long remainingMillis = TIMEOUT.toMillis(); remainingMillis > 0; remainingMillis -= 100) {
+            Generation current = spool.current();
+            if (current != null && current.snapshot() != null) {
+                return current;
+            }
+            checkStopped();
+            wait(100);
+        }
+        throw new RetryLaterException("no snapshot has begun to arrive within " + TIMEOUT.toSeconds() + " s"
+                + (lastError.isEmpty() ? "" : ": " + lastError));
+    }
+
+    /** @throws RetryLaterException if this generation has been replaced by another one */
+    void requireCurrent(Generation generation) throws RetryLaterException {
+        checkStopped();
+        if (!isCurrent(generation)) {
+            throw new RetryLaterException(snapshotError.isEmpty() ? "the source began a new full copy" : snapshotError);
+        }
+    }
+
+    boolean isCurrent(Generation generation) {
+        return spool.current() == generation;
+    }
+
+    private void checkStopped() {
+        String reason = stopReason;
+        if (reason != null) {
+            throw new OperatorNeededException("Sync no longer receives from the source: " + reason);
+        }
+    }
+
+    /** Whether the stream of the generation in use is arriving now, and not that of a newer snapshot. */
+    boolean isStreaming() {
+        return source.state() instanceof SourceState.Streaming current && current.generation() == activeGeneration;
+    }
+
+    /** Whether nothing arrives because the spool cannot take it. */
+    boolean isSpoolFull() {
+        return source.state() instanceof SourceState.Waiting;
+    }
+
+    /** The replication id of the generation in use; empty before there is one. */
+    String replicationId() {
+        Generation current = activeGeneration;
+        return current == null ? "" : current.replicationId();
+    }
+
+    /** Why the data for a phase of the copy does not arrive, as text for the user; empty if it does, or if that is not known. */
+    String stallReason(SyncProgress.Phase phase) {
+        String reason = lastError.isEmpty() ? snapshotError : lastError;
+        return switch (phase) {
+            case CONNECTING -> reason;
+            case FULL_COPY -> "";
+            case CATCH_UP, LIVE ->
+                isStreaming() ? "" : "no stream from the source" + (reason.isEmpty() ? "" : ": " + reason);
+        };
+    }
+
+    @Override
+    public synchronized void onFullCopyStarted(
+            Generation generation, @Nullable Generation former, NodeAddress node, String reason) {
+        if (former != null) {
+            refusedGeneration = former;
+            LOG.info("A new full copy begins, because {}", reason);
+        }
+        lastError = "";
+        snapshotArriving = true;
+        notifyAll();
+    }
+
+    @Override
+    public void onSnapshotReceived(Generation generation) {
+        snapshotArriving = false;
+        snapshotError = "";
+    }
+
+    @Override
+    public void onStreamResumed(Generation generation, NodeAddress node) {
+        snapshotError = "";
+    }
+
+    @Override
+    public void onDisconnected(String reason) {
+        lastError = reason;
+        if (snapshotArriving) {
+            snapshotArriving = false;
+            snapshotError = reason;
+        }
+    }
+
+    @Override
+    public void onRefused(String reason) {
+        lastError = reason;
+    }
+
+    @Override
+    public void onPaused(String reason) {
+        lastError = reason;
+    }
+
+    @Override
+    public void onStopped(String reason) {
+        stopReason = reason;
+    }
+
+    @Override
+    public void close() {
+        source.close();
+        spool.close();
+    }
+}

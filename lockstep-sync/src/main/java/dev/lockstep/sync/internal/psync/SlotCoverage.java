@@ -1,0 +1,225 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.topology.internal.KeySlot;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Orders the replication streams of a Redis Cluster source while slots migrate. It tracks each slot's holder (the shard whose stream
+ * currently carries its writes), and how far each shard's copy has applied its stream. Shards are identified by their numbers. Thread-safe.
+ */
+final class SlotCoverage {
+    /* When a slot moves from shard A to shard B, the commands for its keys are first in A's stream, then in B's. B's commands must not
+     * be applied before A's, or an old removal would delete a new value. Neither stream says how the two are ordered. But each command
+     * of B on an importing slot follows an action of A: A has migrated the key, or has redirected the client. So A's offset, read
+     * after B's command has arrived here, is past everything that must come first. B's copy waits each time until A's copy has applied
+     * that offset. Once both shards report B as the owner, B's copy holds the slot, and A's copy must wait before any further command
+     * on it.
+     *
+     * That orders a slot that moves in one direction. The order is unknown if the streams show anything else, such as a slot that
+     * moved back while the copy was far behind, or if two copies would wait for each other. Then a new full copy begins once no slot
+     * is moving. It overwrites whatever was applied in the wrong order. */
+
+    private static final class ShardState {
+        final String shardName;
+        BitSet slots;
+        /** The slots that it has given to other shards. */
+        final BitSet transferredSlots = new BitSet();
+
+        /** The offset that it had applied when it last gave slots away. */
+        long lastTransferOffset = -1;
+
+        long appliedOffset = -1;
+        boolean delaysExpiry = true;
+
+        @Nullable
+        Map<Integer, Long> awaitedOffsets;
+
+        ShardState(String shardName, BitSet slots) {
+            this.shardName = shardName;
+            this.slots = slots;
+        }
+
+        boolean hasReached(long offset) {
+            return appliedOffset >= offset;
+        }
+    }
+
+    /** The holder of a slot that no shard's stream covers. */
+    static final int NO_HOLDER = -1;
+
+    private final Map<Integer, ShardState> states = new HashMap<>();
+    /** The holder of each slot. The array is replaced and never changed, so readers need no lock. */
+    private volatile int[] holders = new int[0];
+
+    private volatile @Nullable String orderLostReason;
+
+    /** Adds a shard with its slots. */
+    synchronized void addShard(int shardNumber, String shardName, BitSet slots) {
+        states.put(shardNumber, new ShardState(shardName, (BitSet) slots.clone()));
+        rebuildHolders();
+    }
+
+    synchronized void removeShard(int shardNumber) {
+        states.remove(shardNumber);
+        rebuildHolders();
+        notifyAll();
+    }
+
+    private void rebuildHolders() {
+        int[] next = new int[KeySlot.COUNT];
+        Arrays.fill(next, NO_HOLDER);
+        states.forEach((number, state) -> state.slots.stream().forEach(slot -> next[slot] = number));
+        holders = next;
+    }
+
+    /** The number of the shard whose stream covers a slot, or {@link #NO_HOLDER}. */
+    int holder(int slot) {
+        return holders[slot];
+    }
+
+    /** None for a shard that has just left. */
+    synchronized BitSet slots(int shardNumber) {
+        ShardState state = states.get(shardNumber);
+        return state == null ? new BitSet() : (BitSet) state.slots.clone();
+    }
+
+    synchronized String shardName(int shardNumber) {
+        return stateOf(shardNumber).shardName;
+    }
+
+    /** The names of all shards, by number. */
+    synchronized Map<Integer, String> shardNames() {
+        Map<Integer, String> all = new HashMap<>();
+        states.forEach((number, state) -> all.put(number, state.shardName));
+        return all;
+    }
+
+    private ShardState stateOf(int shardNumber) {
+        ShardState state = states.get(shardNumber);
+        if (state == null) {
+            throw new IllegalStateException("Nobody knows lane " + shardNumber);
+        }
+        return state;
+    }
+
+    /** Assigns slots to a shard. */
+    synchronized void transfer(BitSet slots, int toShard) {
+        states.values().forEach(state -> {
+            if (state.slots.intersects(slots)) {
+                state.lastTransferOffset = Math.max(state.lastTransferOffset, state.appliedOffset);
+            }
+            state.transferredSlots.or(state.slots);
+            BitSet keptSlots = (BitSet) state.slots.clone();
+            keptSlots.andNot(slots);
+            state.slots = keptSlots;
+            state.transferredSlots.andNot(keptSlots);
+        });
+        BitSet newSlots = (BitSet) stateOf(toShard).slots.clone();
+        newSlots.or(slots);
+        stateOf(toShard).slots = newSlots;
+        stateOf(toShard).transferredSlots.andNot(newSlots);
+        rebuildHolders();
+    }
+
+    /** The offset that a shard's copy had applied when it last gave slots away; -1 if it never did. */
+    synchronized long lastTransferOffset(int shardNumber) {
+        return stateOf(shardNumber).lastTransferOffset;
+    }
+
+    /** Whether a shard has held a slot, and has given it to another one since. */
+    synchronized boolean hasTransferred(int shardNumber, int slot) {
+        return stateOf(shardNumber).transferredSlots.get(slot);
+    }
+
+    /**
+     * Records that the target has a shard's stream up to an offset; -1 if that is unknown.
+     *
+     * @param delaysExpiry whether the shard's copy extends expiry times by a grace period, as it does while it lags
+     */
+    synchronized void setAppliedOffset(int shardNumber, long offset, boolean delaysExpiry) {
+        ShardState state = states.get(shardNumber);
+        if (state != null && (state.appliedOffset != offset || state.delaysExpiry != delaysExpiry)) {
+            state.appliedOffset = offset;
+            state.delaysExpiry = delaysExpiry;
+            notifyAll();
+        }
+    }
+
+    /** Whether the expiry times that a shard's copy has written may have grace. */
+    synchronized boolean delaysExpiry(int shardNumber) {
+        return stateOf(shardNumber).delaysExpiry;
+    }
+
+    /** Waits until the copies of these shards have reached these offsets; false on timeout. */
+    synchronized boolean await(Map<Integer, Long> offsets, LongSupplier nanoClock, long timeoutNanos)
+            throws InterruptedException {
+        long deadlineNanos = nanoClock.getAsLong() + timeoutNanos;
+        while (!haveReached(offsets)) {
+            long remainingNanos = deadlineNanos - nanoClock.getAsLong();
+            if (remainingNanos <= 0) {
+                return false;
+            }
+            wait(Math.max(1, TimeUnit.NANOSECONDS.toMillis(remainingNanos)));
+        }
+        return true;
+    }
+
+    /**
+     * As {@link #await(Map, LongSupplier, long)}, for a shard's copy that is blocked until then.
+     *
+     * @throws SlotsMovedException if one of the awaited copies waits for this one
+     */
+    synchronized boolean await(int shardNumber, Map<Integer, Long> offsets, LongSupplier nanoClock, long timeoutNanos)
+            throws InterruptedException {
+        ShardState state = stateOf(shardNumber);
+        state.awaitedOffsets = offsets;
+        if (!haveReached(offsets) && isAwaited(shardNumber, shardNumber, states.size())) {
+            throw new SlotsMovedException("the source moved slots to and fro while the copy was behind");
+        }
+        return await(offsets, nanoClock, timeoutNanos);
+    }
+
+    /** Records that a shard's copy has stopped waiting. */
+    synchronized void clearWait(int shardNumber) {
+        stateOf(shardNumber).awaitedOffsets = null;
+    }
+
+    private boolean haveReached(Map<Integer, Long> offsets) {
+        return offsets.entrySet().stream().allMatch(each -> {
+            ShardState state = states.get(each.getKey());
+            return state == null || state.hasReached(each.getValue());
+        });
+    }
+
+    /** Whether the copy of shard {@code waiter} waits for that of {@code shardNumber}, directly or transitively. */
+    private boolean isAwaited(int shardNumber, int waiter, int maxDepth) {
+        ShardState waiting = states.get(waiter);
+        Map<Integer, Long> offsets = waiting == null ? null : waiting.awaitedOffsets;
+        return offsets != null
+                && maxDepth > 0
+                && offsets.entrySet().stream().anyMatch(each -> {
+                    ShardState state = states.get(each.getKey());
+                    return state != null
+                            && !state.hasReached(each.getValue())
+                            && (each.getKey() == shardNumber || isAwaited(shardNumber, each.getKey(), maxDepth - 1));
+                });
+    }
+
+    /** Records that the order between the streams is no longer known. */
+    void markOrderLost(String reason) {
+        orderLostReason = reason;
+    }
+
+    /** Why the order is not known any more; null if it is. */
+    @Nullable
+    String orderLostReason() {
+        return orderLostReason;
+    }
+}

@@ -1,0 +1,80 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
+import java.util.concurrent.TimeUnit;
+
+/** Explains to the user why the copy of a shard does not become live (catch up with its source). Confined to one thread. */
+final class StallDetector {
+    /* A copy that gains on the source has no problem. The texts have no figures that change, since each new text is logged. */
+
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
+    /** Stages that end by themselves are reported only after this time. */
+    private static final long SLOW_STAGE_NANOS = TimeUnit.SECONDS.toNanos(60);
+
+    /**
+     * The copy at one moment.
+     *
+     * @param backlogBytes how much of the received stream is not applied
+     * @param crossSlotNanos how much time the session has spent on commands across slots
+     */
+    record State(Stage stage, LiveDecision.StreamStatus stream, long backlogBytes, long crossSlotNanos) {}
+
+    private long lastLiveNanos;
+    private long lastCheckNanos;
+    private long backlogBytes;
+    private long crossSlotNanos;
+    private String lastReason = "";
+
+    /** @param nowNanos monotonic nanoseconds */
+    StallDetector(long backlogBytes, long nowNanos) {
+        this.backlogBytes = backlogBytes;
+        this.lastLiveNanos = nowNanos;
+        this.lastCheckNanos = nowNanos;
+    }
+
+    /** The reason as text for the user; empty if there is none. */
+    String stallReason(State state, long nowNanos) {
+        if (state.stage() == Stage.LIVE) {
+            lastLiveNanos = nowNanos;
+            lastReason = "";
+        } else if (nowNanos - lastCheckNanos >= CHECK_INTERVAL_NANOS) {
+            lastReason = diagnose(state, nowNanos);
+        } else {
+            return lastReason;
+        }
+        lastCheckNanos = nowNanos;
+        backlogBytes = state.backlogBytes();
+        crossSlotNanos = state.crossSlotNanos();
+        return lastReason;
+    }
+
+    private String diagnose(State state, long nowNanos) {
+        LiveDecision.StreamStatus stream = state.stream();
+        if (state.stage() != Stage.DELAYING) {
+            if (nowNanos - lastLiveNanos < SLOW_STAGE_NANOS) {
+                return "";
+            }
+            return state.stage() == Stage.RESTORING
+                    ? "the copy scans the target for the expiry times of its keys, and is live after that"
+                    : "the copy reads keys again that may have expired too early in the target, and is live after that";
+        }
+        if (!stream.isStreaming()) {
+            return ""; // the connection to the source has the reason
+        }
+        if (stream.isKeepingUp()) {
+            return stream.slotsSettled()
+                    ? "the stream has not come as far as the source's primary, or the primary does not answer."
+                            + " Check the primary, its replicas, and the network to them"
+                    : "slots of the source shard are moving, and the copy is live after that."
+                            + " If no resharding runs, close them with redis-cli --cluster fix";
+        }
+        if (state.backlogBytes() < backlogBytes) {
+            return "";
+        }
+        return 2 * (state.crossSlotNanos() - crossSlotNanos) > nowNanos - lastCheckNanos
+                ? "the copy does not keep up: each command across slots, such as RENAME or LMOVE, takes up to three"
+                        + " round trips to the target. Give its keys one hash tag, or run sync near the target"
+                : "the copy does not keep up: the source writes faster than the target takes it."
+                        + " Check --rate, the network to the target, and the load of the target and of this machine";
+    }
+}

@@ -1,0 +1,419 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.apply.ApplyPlan;
+import dev.lockstep.sync.internal.apply.ApplyPlanner;
+import dev.lockstep.sync.internal.apply.CrossSlotApplier;
+import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.command.CommandEffect;
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.ExpectedReply;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.failure.KeyDiffersException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.KeyChangeNotifier;
+import dev.lockstep.sync.internal.sink.LargeCommandBudget;
+import dev.lockstep.sync.internal.sink.MemoryBudget;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies a source shard's replication stream to the target unit by unit (a unit is one command or one transaction), from an offset that
+ * all slots have passed. Confined to one thread.
+ */
+final class StreamApplier {
+    /* Units are read ahead, and wait in the queues of their slots until they are sent.
+     *
+     * A cross-slot command, such as RENAME, must find its slots as the source had them. So all earlier commands are applied to these slots
+     * first. If one of its keys is suspect (may differ, and will be copied again), the command is skipped, and the keys that it would write
+     * become suspect too. */
+
+    /** In a cluster, a long queue gives each slot's transaction several commands, which costs the target less. */
+    private static final int MAX_QUEUE_BYTES = 32 << 20;
+
+    /** With one slot and low latency, a few transactions are enough, and more would only be work for the garbage collector. */
+    private static final int MAX_UNSHARDED_QUEUE_BYTES = 2 << 20;
+
+    private static final long IDLE_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** Inspects units before they are applied. */
+    @FunctionalInterface
+    interface Inspector {
+        /** These units, at least one, are about to be queued. */
+        void inspect(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException;
+    }
+
+    private final UnitBatchReader unitReader;
+    private final ApplyPlanner planner;
+    private final CrossSlotApplier crossSlots;
+    private final ApplyQueue<TargetNode> queue;
+    private final TargetNodes primaries;
+    private final MemoryBudget memory;
+    private final CommandStream stream;
+    private final LargeCommandBudget.Reservation reservation;
+    private final ShardReceiver source;
+    private final TransactionSender sender;
+    private final SuspectKeys suspectKeys;
+
+    private final Inspector inspector;
+    private final FlushGuard flushGuard;
+    private final @Nullable SlotGate gate;
+    private final UnknownCommandResolver unknownCommands;
+    private final ChangedKeyReporter sharedChangeReporter;
+    private final KeyChangeNotifier changedKeys = new KeyChangeNotifier();
+    private final ChangedKeyReporter shardChangeReporter;
+    private final KeyTranslator mapping;
+    private final LongSupplier nanoClock;
+    /** The database that is selected from an offset on. */
+    private final TreeMap<Long, Integer> databaseByOffset = new TreeMap<>();
+
+    private int selectedDatabase;
+
+    private long unitCount;
+    private long crossSlotNanos;
+    private long enqueuedOffset;
+
+    /**
+     * @param record where in the stream to begin
+     * @param gate holds back units of other shards' slots; null if the source has no slots
+     */
+    StreamApplier(
+            CopySession session,
+            CommandStream stream,
+            LargeCommandBudget.Reservation reservation,
+            ShardRecord record,
+            ApplyPlanner planner,
+            TransactionSender sender,
+            SuspectKeys suspectKeys,
+            Inspector inspector,
+            FlushGuard flushGuard,
+            @Nullable SlotGate gate) {
+        CopyContext context = session.context();
+        this.mapping = new KeyTranslator(session.reader(), context.selection());
+        this.planner = planner;
+        this.crossSlots =
+                new CrossSlotApplier(session.primaries(), session.slots(), context.selection(), context.libraries());
+        this.primaries = session.primaries();
+        this.memory = context.memory();
+        this.stream = stream;
+        this.reservation = reservation;
+        this.source = session.source();
+        stream.setGrowthLimit((bytes, waitNanos) ->
+                reservation.growTo(2L * bytes, waitNanos)); // the unit is copied out of the buffer
+        this.sender = sender;
+        this.queue = sender.queue();
+        this.suspectKeys = suspectKeys;
+        this.inspector = inspector;
+        this.flushGuard = flushGuard;
+        this.gate = gate;
+        this.unknownCommands = new UnknownCommandResolver(session.reader(), context.warnings());
+        this.sharedChangeReporter = new ChangedKeyReporter(context.changedKeys(), context.selection());
+        this.shardChangeReporter = new ChangedKeyReporter(changedKeys, context.selection());
+        this.unitReader = new UnitBatchReader(stream, unknownCommands, session.primaries());
+        this.nanoClock = context::nowNanos;
+        this.enqueuedOffset = record.offset();
+        this.selectedDatabase = record.database();
+        databaseByOffset.put(enqueuedOffset, selectedDatabase);
+    }
+
+    /** The end of the last unit that has been read, and is applied or queued. */
+    long enqueuedOffset() {
+        return enqueuedOffset;
+    }
+
+    /** Holds back the units that end after this offset, until the next call. */
+    void holdAfter(long offset) {
+        unitReader.holdAfter(offset);
+    }
+
+    /** Whether all units that end at or before an offset have been queued. */
+    boolean hasPassed(long offset) {
+        return enqueuedOffset >= offset || unitReader.nextEndsAfter(offset);
+    }
+
+    /** The offset up to which the target holds everything. */
+    long appliedOffset() {
+        return queue.appliedOffset();
+    }
+
+    /** The offset up to which the target has everything, including the suspect keys. */
+    long consistentOffset() {
+        return suspectKeys.consistentOffset();
+    }
+
+    /** The latest offset from which a later session may read the stream. */
+    long resumeOffset() {
+        return gate == null ? appliedOffset() : gate.imports().resumeOffset(appliedOffset());
+    }
+
+    /** Notifies its listeners of the keys of each unit that is queued. */
+    KeyChangeNotifier changedKeys() {
+        return changedKeys;
+    }
+
+    /** How much time commands across slots have taken. */
+    long crossSlotNanos() {
+        return crossSlotNanos;
+    }
+
+    /** How many units have been read. */
+    long unitCount() {
+        return unitCount;
+    }
+
+    /**
+     * Reads and applies what is there; returns after a while, or when there is nothing to do for the moment.
+     *
+     * @param mayWait whether it waits a little for something to arrive
+     */
+    void applyAvailable(boolean mayWait) throws RetryLaterException, InterruptedException, IOException {
+        boolean hasQueued = !queue.isEmpty();
+        long maxBytes = primaries.isSharded()
+                ? MAX_QUEUE_BYTES
+                : primaries.roundTripTime().scaleBatchSize(MAX_UNSHARDED_QUEUE_BYTES);
+        long freeBytes = Math.min(maxBytes, memory.bytesPerShard(MemoryBudget.Use.QUEUE)) - queue.heapBytes();
+        if (freeBytes > 0) {
+            rewriteAndEnqueue(unitReader.read(freeBytes, hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
+        }
+        sender.sendAndReceive(freeBytes > 0 && !unitReader.isExhausted());
+        reservation.shrinkTo(Math.max(
+                2L * stream.extraBufferBytes(), queue.heapBytes() - memory.bytesPerShard(MemoryBudget.Use.QUEUE)));
+        if (queue.isEmpty() && stream.hasPartialUnit() && !source.isStreaming()) {
+            releaseOverLimit();
+        }
+    }
+
+    /** Call it while this shard waits for another, which may need the memory for a large command. */
+    void releaseOverLimit() {
+        reservation.releaseOverLimit();
+    }
+
+    /** Rewrites the units of an import of whole slots, before anything else sees them. */
+    private void rewriteAndEnqueue(List<ReplicationUnit> batch)
+            throws RetryLaterException, InterruptedException, IOException {
+        if (gate == null) {
+            enqueueWithFlushGuard(batch);
+            return;
+        }
+        List<ReplicationUnit> rewritten = new ArrayList<>(batch.size());
+        for (ReplicationUnit unit : batch) {
+            if (SlotImports.hasEvent(unit)) {
+                enqueueAll(rewritten);
+                rewritten = new ArrayList<>();
+                drain();
+            }
+            rewritten.add(gate.imports().rewrite(unit));
+        }
+        enqueueAll(rewritten);
+    }
+
+    /** If the copy has to pause at a flush, the target first gets everything before it. */
+    private void enqueueWithFlushGuard(List<ReplicationUnit> batch) throws RetryLaterException, InterruptedException {
+        int from = 0;
+        for (int i = 0; i < batch.size(); i++) {
+            if (flushGuard.appliesTo(batch.get(i))) {
+                enqueueAll(batch.subList(from, i));
+                from = i;
+                drain();
+                flushGuard.check();
+            }
+        }
+        enqueueAll(batch.subList(from, batch.size()));
+    }
+
+    private void enqueueAll(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
+        if (!units.isEmpty()) {
+            List<ReplicationUnit> mapped = mapping.toTarget(units);
+            unknownCommands.prefetchKeys(mapped);
+            inspector.inspect(mapped);
+            sender.persistSuspectKeys();
+            for (int i = 0; i < units.size(); i++) {
+                enqueue(mapped.get(i), units.get(i));
+            }
+            sender.persistSuspectKeys();
+        }
+    }
+
+    void awaitSuspectKeysStored() throws RetryLaterException, InterruptedException {
+        sender.awaitSuspectKeysStored();
+    }
+
+    /** Applies all that has been read. */
+    void drain() throws RetryLaterException, InterruptedException {
+        sender.drain(null);
+    }
+
+    /** @param atSource the same unit with the source's names, whose slots the gate needs */
+    private void enqueue(ReplicationUnit unit, ReplicationUnit atSource)
+            throws RetryLaterException, InterruptedException {
+        unitCount++;
+        enqueuedOffset = unit.endOffset();
+        if (selectedDatabase != unit.databaseAfter()) {
+            selectedDatabase = unit.databaseAfter();
+            databaseByOffset.put(unit.endOffset(), unit.databaseAfter());
+        }
+        ApplyPlan plan = plan(unit);
+        sharedChangeReporter.report(unit);
+        shardChangeReporter.report(unit);
+        if (queue.hasStepWithin(unit.startOffset(), unit.endOffset())) {
+            suspectKeys.onReplayedInSteps(unit);
+            sender.persistSuspectKeys();
+        }
+        if (planner.isSendTimeUnknown()) {
+            suspectKeys.addKeysWithRelativeExpiry(unit);
+        }
+        if (gate != null && !gate.usesOnlyOwnSlots(atSource) && !isAlreadyApplied(unit, plan)) {
+            drain();
+            if (!gate.awaitAdmission(atSource)) {
+                queue.add(unit.endOffset(), Map.of());
+                return;
+            }
+            if (!planner.delaysExpiry() && gate.hasWaitedLong()) {
+                throw new RetryLaterException("what waited for another source shard is late now");
+            }
+        }
+        if (plan.isSlotLocal()) {
+            reportReplayed(unit.endOffset(), plan.commandsBySlot());
+            queue.add(unit.endOffset(), plan.commandsBySlot());
+        } else {
+            enqueueSteps(unit, plan);
+        }
+    }
+
+    /** If the copy has to stop at a unit, the target first gets everything before it. */
+    private ApplyPlan plan(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
+        try {
+            return planner.plan(unit, this::onUnknownCommand);
+        } catch (OperatorNeededException refusal) {
+            sender.persistSuspectKeys();
+            drain();
+            throw refusal;
+        }
+    }
+
+    /** Marks the keys of an unknown command as suspect, so that they are read again at the source. */
+    private boolean onUnknownCommand(int database, RespCommand command)
+            throws RetryLaterException, InterruptedException {
+        List<byte[]> keys = unknownCommands.keys(command);
+        if (keys == null) {
+            return false;
+        }
+        if (ReplicatedCommand.of(command) == null) { // its arguments still have the source's key names
+            keys = mapping.targetNames(keys);
+        }
+        sharedChangeReporter.report(database, keys);
+        shardChangeReporter.report(database, keys);
+        keys.forEach(key -> suspectKeys.add(DatabaseKey.of(database, key)));
+        return true;
+    }
+
+    /** Whether the unit was applied before. Its slot may have moved to another shard since. */
+    private boolean isAlreadyApplied(ReplicationUnit unit, ApplyPlan plan) {
+        return plan.isSlotLocal()
+                && !plan.commandsBySlot().isEmpty()
+                && plan.commandsBySlot().keySet().stream().allMatch(slot -> queue.hasApplied(slot, unit.endOffset()));
+    }
+
+    /** A command that its slot holds already is not sent, so no reply will check it. */
+    private void reportReplayed(long offset, Map<Integer, List<TargetCommand>> bySlot) {
+        if (!queue.mayHaveApplied(offset)) {
+            return;
+        }
+        bySlot.forEach((slot, commands) -> {
+            if (queue.hasApplied(slot, offset)) {
+                commands.forEach(command -> suspectKeys.onReplayed(command.database(), command.args()));
+            }
+        });
+    }
+
+    private void enqueueSteps(ReplicationUnit unit, ApplyPlan plan) throws RetryLaterException, InterruptedException {
+        StepOffsets steps = new StepOffsets();
+        int stepsLeft = plan.steps().size();
+        for (ApplyPlan.Step step : plan.steps()) {
+            steps.offset = unit.endOffset() - (long) StepOffsets.MAX_PARTS_PER_STEP * stepsLeft-- - 1;
+            if (step instanceof ApplyPlan.Step.SlotLocal local) {
+                reportReplayed(++steps.offset, local.bySlot());
+                queue.addStep(steps.offset, local.bySlot());
+            } else if (step instanceof ApplyPlan.Step.CrossSlot crossSlotStep) {
+                long startNanos = nanoClock.getAsLong();
+                applyCrossSlot(crossSlotStep, steps);
+                crossSlotNanos += nanoClock.getAsLong() - startNanos;
+            }
+        }
+        queue.add(unit.endOffset(), Map.of());
+    }
+
+    private void applyCrossSlot(ApplyPlan.Step.CrossSlot crossSlotStep, StepOffsets steps)
+            throws RetryLaterException, InterruptedException {
+        CommandEffect.KeyedCommand keyed = crossSlotStep.effect().keyedCommand();
+        sender.drain(keyed == null ? null : keyed.slots());
+        RespCommand args = keyed == null ? null : keyed.args();
+        if (args != null && suspectKeys.propagate(crossSlotStep.database(), args)) {
+            return;
+        }
+        try {
+            crossSlots.apply(crossSlotStep, steps);
+        } catch (KeyDiffersException e) {
+            if (args == null) {
+                throw new DivergenceException(String.valueOf(e.getMessage()));
+            }
+            suspectKeys.reportMismatch(
+                    new TargetCommand(crossSlotStep.database(), args, ExpectedReply.ANY),
+                    new TargetCommand.Mismatch(String.valueOf(e.getMessage())));
+            suspectKeys.addReported();
+        }
+    }
+
+    /**
+     * The parts of a unit's steps. Each has its own offset within the unit, counted from the unit's end, so it does not depend on
+     * how the bytes arrived. A unit has many more bytes than parts.
+     */
+    private final class StepOffsets implements CrossSlotApplier.PartCommitter {
+        static final int MAX_PARTS_PER_STEP = 2;
+
+        private long offset;
+
+        @Override
+        public boolean beginNextPart(int slot) {
+            return !queue.hasApplied(slot, ++offset);
+        }
+
+        @Override
+        public boolean isApplied(int slot) {
+            return queue.hasApplied(slot, offset);
+        }
+
+        @Override
+        public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
+            enqueue(slot, commands);
+            sender.drain(Set.of(slot));
+        }
+
+        @Override
+        public void enqueue(int slot, List<TargetCommand> commands) {
+            queue.addStep(offset, Map.of(slot, commands));
+        }
+    }
+
+    /** The database that is selected at an offset. Later calls must not pass a smaller offset. */
+    int databaseAt(long offset) {
+        Map.Entry<Long, Integer> before = databaseByOffset.floorEntry(offset);
+        databaseByOffset.headMap(before.getKey()).clear();
+        return before.getValue();
+    }
+}

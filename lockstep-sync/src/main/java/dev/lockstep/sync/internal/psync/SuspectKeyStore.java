@@ -1,0 +1,136 @@
+package dev.lockstep.sync.internal.psync;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Persists one source shard's suspect keys (keys that may differ in the target and must be copied again) in a set in the target. Confined
+ * to one thread.
+ *
+ * <p>Each member of the set is the shard number, the database and the key, separated by spaces.
+ */
+final class SuspectKeyStore {
+
+    private static final int BATCH_KEYS = 1_000;
+
+    private record PendingCommand(String command, CompletableFuture<Reply> reply) {}
+
+    private final ArrayDeque<PendingCommand> pending = new ArrayDeque<>();
+    private final ServerConnection connection;
+    private final MetadataKeys metadataKeys;
+    private final ReplicaWait replicaWait;
+
+    private final byte[] prefix;
+
+    SuspectKeyStore(TargetStore store, ReplicaWait replicaWait, int shardNumber) {
+        this.connection = store.connection();
+        this.metadataKeys = store.metadataKeys();
+        this.replicaWait = replicaWait;
+
+        this.prefix = ascii(shardNumber + " ");
+    }
+
+    List<DatabaseKey> read() throws RetryLaterException, InterruptedException {
+        List<DatabaseKey> keys = new ArrayList<>();
+        for (Reply each :
+                connection.call("SMEMBERS", metadataKeys.suspectKeysKey()).elements()) {
+            byte[] text = each.bytes();
+            if (text != null && Arrays.mismatch(text, prefix) == prefix.length) {
+                keys.add(parse(text));
+            }
+        }
+        return keys;
+    }
+
+    /** As {@link #read()}, but removes the keys that have been excluded since. */
+    List<DatabaseKey> read(KeySelection selection) throws RetryLaterException, InterruptedException {
+        List<DatabaseKey> keys = read();
+        remove(keys.stream().filter(key -> !selection.selectsUserKey(key)).toList());
+        return keys.stream().filter(selection::selectsUserKey).toList();
+    }
+
+    private DatabaseKey parse(byte[] text) {
+        int space = prefix.length;
+        while (space < text.length && text[space] != ' ') {
+            space++;
+        }
+        try {
+            String database = new String(text, prefix.length, space - prefix.length, StandardCharsets.US_ASCII);
+            return DatabaseKey.of(
+                    Integer.parseInt(database),
+                    Arrays.copyOfRange(text, Math.min(space + 1, text.length), text.length));
+        } catch (NumberFormatException e) {
+            throw new OperatorNeededException("The set " + metadataKeys.suspectKeysKey()
+                    + " in the target has a member that no copy has written. Delete the" + " keys that begin with "
+                    + metadataKeys.prefix() + " for a new full copy");
+        }
+    }
+
+    private byte[] encode(DatabaseKey key) {
+        byte[] database = ascii(key.database() + " ");
+        byte[] text = Arrays.copyOf(
+                prefix, prefix.length + database.length + key.name().remaining());
+        System.arraycopy(database, 0, text, prefix.length, database.length);
+        key.name()
+                .duplicate()
+                .get(text, prefix.length + database.length, key.name().remaining());
+        return text;
+    }
+
+    /** Stores the new suspect keys, so that they survive a crash and a failover of the target. */
+    void persist(SuspectKeys suspectKeys) throws RetryLaterException, InterruptedException {
+        if (send(suspectKeys)) {
+            replicaWait.await();
+            awaitReplies();
+        }
+    }
+
+    /** Sends the new suspect keys without waiting; false if there are none. */
+    boolean send(SuspectKeys suspectKeys) {
+        List<DatabaseKey> added = suspectKeys.takeUnpersisted();
+        sendInBatches("SADD", added);
+        return !added.isEmpty();
+    }
+
+    /** Waits until the target has taken all that was sent. */
+    void awaitReplies() throws RetryLaterException, InterruptedException {
+        for (PendingCommand each = pending.poll(); each != null; each = pending.poll()) {
+            connection.await(each.reply(), RespCommand.of(each.command()));
+        }
+    }
+
+    /** Removes repaired keys from the set, once the replicas have their new values. */
+    void remove(List<DatabaseKey> repaired) throws RetryLaterException, InterruptedException {
+        if (!repaired.isEmpty()) {
+            replicaWait.await();
+            sendInBatches("SREM", repaired);
+            awaitReplies();
+        }
+    }
+
+    private void sendInBatches(String command, List<DatabaseKey> keys) {
+        for (int from = 0; from < keys.size(); from += BATCH_KEYS) {
+            List<byte[]> args = new ArrayList<>();
+            args.add(ascii(command));
+            args.add(ascii(metadataKeys.suspectKeysKey()));
+            keys.subList(from, Math.min(keys.size(), from + BATCH_KEYS)).forEach(key -> args.add(encode(key)));
+            pending.add(new PendingCommand(command, connection.send(RespCommand.of(args.toArray(byte[][]::new)))));
+        }
+    }
+}

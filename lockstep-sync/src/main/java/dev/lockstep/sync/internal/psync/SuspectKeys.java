@@ -1,0 +1,309 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.apply.TargetCommand;
+import dev.lockstep.sync.internal.command.CanonicalForm;
+import dev.lockstep.sync.internal.command.EffectDecision;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.DivergenceException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.sink.MemoryBudget;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The keys of one source shard that may differ in the target, until they are copied again. Confined to one thread,
+ * except {@link #reportMismatch}.
+ */
+final class SuspectKeys {
+    /* The target is a primary that expires keys by its own clock, so it may have expired a key that the source renewed. Later commands then
+     * have other effects than at the source, which their replies show sooner or later. From then on the key is suspect. The stream
+     * continues for all keys, including this one. A key that is computed from a suspect key is suspect too, so all other keys stay exact.
+     * In the end KeyRepair reads each such key at the source, with the offset of that value, and writes it when the stream reaches that
+     * offset.
+     *
+     * The keys are stored in the target before the resume offset passes them. After a reconnect, a unit (a command or transaction) that is
+     * read again and that its slot has already applied propagates suspicion as it did the first time. */
+
+    /** With more keys a full copy is cheaper, and needs less memory. */
+    static final int MAX_KEYS = 200_000;
+
+    private static final Set<ReplicatedCommand> RENEWALS = Set.of(
+            ReplicatedCommand.PEXPIREAT,
+            ReplicatedCommand.PERSIST,
+            ReplicatedCommand.HPEXPIREAT,
+            ReplicatedCommand.HPERSIST,
+            ReplicatedCommand.SPEXPIREAT,
+            ReplicatedCommand.SPERSIST);
+    private static final int MAX_LOGGED = 10;
+    private static final Logger LOG = LoggerFactory.getLogger(SuspectKeys.class);
+
+    /** In order of insertion, each with the applied offset at that time. */
+    private final Map<DatabaseKey, Long> keys = new LinkedHashMap<>();
+
+    private long appliedOffset;
+    private final List<DatabaseKey> unpersisted = new ArrayList<>();
+    /** For hashes of which only some fields are suspect. Some servers replicate the names of fields that never existed. */
+    private final Map<DatabaseKey, Set<ByteBuffer>> fields = new HashMap<>();
+
+    private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
+    private final KeySelection selection;
+    private boolean renewalsMayHaveFailed;
+    private final AtomicInteger logged = new AtomicInteger();
+    private final LongSupplier maxHeapBytes;
+
+    /** @param fields the suspect fields; null for the whole key */
+    private record Report(DatabaseKey key, @Nullable Set<ByteBuffer> fields) {}
+
+    /** @param selection the keys that are copied; no other key is ever suspect */
+    SuspectKeys(KeySelection selection, LongSupplier maxHeapBytes) {
+        this.maxHeapBytes = maxHeapBytes;
+        this.selection = selection;
+    }
+
+    /** Reports that a command had another effect than at the source. Any thread may call it. */
+    void reportMismatch(TargetCommand command, TargetCommand.Mismatch mismatch) {
+        List<DatabaseKey> commandKeys = keysOf(command.database(), command.args());
+        Set<ByteBuffer> missingFields =
+                mismatch.lacksField() && command.args().argEquals(0, "HPEXPIREAT") ? fieldsOf(command.args()) : null;
+        commandKeys.forEach(key -> reports.add(new Report(key, missingFields)));
+        if (logged.getAndIncrement() < MAX_LOGGED && !commandKeys.isEmpty()) {
+            LOG.info("{}: {}; the {} is copied again", command.args().name(), mismatch.reason(), commandKeys.get(0));
+        }
+    }
+
+    /** The fields of an HPEXPIREAT, the only command whose reply says for each field whether it exists. */
+    private static Set<ByteBuffer> fieldsOf(RespCommand args) {
+        int index = 3;
+        while (!args.argEquals(index, "FIELDS")) {
+            index++;
+        }
+        Set<ByteBuffer> names = new HashSet<>();
+        for (int i = index + 2; i < args.argCount(); i++) {
+            names.add(ByteBuffer.wrap(args.bytes(i)));
+        }
+        return names;
+    }
+
+    /** Adds the keys that were {@link #reportMismatch reported}. */
+    void addReported() {
+        for (Report next = reports.poll(); next != null; next = reports.poll()) {
+            DatabaseKey key = next.key();
+            Set<ByteBuffer> before = fields.get(key);
+            boolean isWhole = next.fields() == null || (keys.containsKey(key) && before == null);
+            add(key);
+            if (!isWhole && keys.containsKey(key)) {
+                Set<ByteBuffer> all = new HashSet<>(before == null ? Set.of() : before);
+                all.addAll(next.fields());
+                fields.put(key, all);
+            }
+        }
+    }
+
+    /** The suspect fields; null if the whole key is suspect. */
+    @Nullable
+    Set<ByteBuffer> fields(DatabaseKey key) {
+        return fields.get(key);
+    }
+
+    /** @throws DivergenceException if there are too many */
+    void add(DatabaseKey key) {
+        fields.remove(key);
+        if (selection.selectsUserKey(key) && keys.putIfAbsent(key, appliedOffset) == null) {
+            unpersisted.add(key);
+            long maxKeys = maxKeys();
+            if (keys.size() > maxKeys) {
+                throw new DivergenceException("more than " + maxKeys + " keys would have to be copied one by one"
+                        + (maxKeys < MAX_KEYS ? ". A larger heap (-Xmx) has room for more" : ""));
+            }
+        }
+    }
+
+    private long maxKeys() {
+        return Math.min(MAX_KEYS, maxHeapBytes.getAsLong() / MemoryBudget.LISTED_KEY_BYTES);
+    }
+
+    /** How many optional keys may be added, so that there are at most {@code wanted} in total and half of the capacity stays free. */
+    int spareCapacity(int wanted) {
+        return (int) Math.min(wanted, maxKeys() / 2) - keys.size();
+    }
+
+    /**
+     * Handles a command that its slot held before this session, so its reply may never have been checked. A renewal may have missed
+     * its key.
+     */
+    void onReplayed(int database, RespCommand args) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command != null && renewalsMayHaveFailed && RENEWALS.contains(command)) {
+            addKeysOf(database, args);
+        } else {
+            propagate(database, args);
+        }
+    }
+
+    /** Adds the keys with a relative expiry time, since it is unknown when the source sent the unit. */
+    void addKeysWithRelativeExpiry(ReplicationUnit unit) {
+        for (int i = 0; i < unit.commandCount(); i++) {
+            ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
+            if (command != null && CanonicalForm.hasRelativeExpiry(command, unit.command(i))) {
+                addKeysOf(unit.database(i), unit.command(i));
+            }
+        }
+    }
+
+    /** Adds all keys of a command, whether it reads or writes them. */
+    void addKeysOf(int database, RespCommand args) {
+        keysOf(database, args).forEach(this::add);
+    }
+
+    /**
+     * Handles a unit that an earlier session has applied in steps. If the user has excluded keys since, the unit has other steps now,
+     * and the checkpoints no longer say which of them are done.
+     */
+    void onReplayedInSteps(ReplicationUnit unit) {
+        if (!selection.filter().exclude().isEmpty()) {
+            for (int i = 0; i < unit.commandCount(); i++) {
+                addKeysOf(unit.database(i), unit.command(i));
+            }
+        }
+    }
+
+    /** If a command uses a suspect key, adds the keys that it writes, and returns true. */
+    boolean propagate(int database, RespCommand args) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (keys.isEmpty() || command == null) {
+            return false;
+        }
+        if (command == ReplicatedCommand.SWAPDB) {
+            swap((int) args.number(1), (int) args.number(2));
+            return false;
+        }
+        // SORT may read keys that it does not name.
+        boolean usesSuspectKey = command == ReplicatedCommand.SORT;
+        int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+        for (int keyIndex : command.keyPositions().indexesIn(args)) {
+            usesSuspectKey |= contains(database, args, keyIndex)
+                    || (otherDatabase >= 0 && contains(otherDatabase, args, keyIndex));
+        }
+        if (usesSuspectKey) {
+            for (int keyIndex : command.writtenKeyIndexes(args)) {
+                addWritten(database, args, keyIndex);
+                if (otherDatabase >= 0) {
+                    addWritten(otherDatabase, args, keyIndex);
+                }
+            }
+        }
+        return usesSuspectKey;
+    }
+
+    private void addWritten(int database, RespCommand args, int keyIndex) {
+        if (!contains(database, args, keyIndex)) {
+            add(DatabaseKey.of(database, args.bytes(keyIndex)));
+        }
+    }
+
+    /** After a SWAPDB, a key that is suspect in one of the two databases is suspect in both. */
+    private void swap(int one, int otherDatabase) {
+        for (DatabaseKey key : List.copyOf(keys.keySet())) {
+            if (key.database() == one || key.database() == otherDatabase) {
+                add(new DatabaseKey(key.database() == one ? otherDatabase : one, key.name()));
+            }
+        }
+    }
+
+    private boolean contains(int database, RespCommand args, int keyIndex) {
+        return keys.containsKey(new DatabaseKey(database, args.view(keyIndex)));
+    }
+
+    boolean contains(DatabaseKey key) {
+        return keys.containsKey(key);
+    }
+
+    private static List<DatabaseKey> keysOf(int database, RespCommand args) {
+        List<DatabaseKey> commandKeys = new ArrayList<>();
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command != null) {
+            int otherDatabase = EffectDecision.destinationDatabaseOf(command, args);
+            for (int keyIndex : command.keyPositions().indexesIn(args)) {
+                DatabaseKey key = DatabaseKey.of(database, args.bytes(keyIndex));
+                if (!key.isMetadataKey()) {
+                    commandKeys.add(key);
+                    if (otherDatabase >= 0) {
+                        commandKeys.add(DatabaseKey.of(otherDatabase, args.bytes(keyIndex)));
+                    }
+                }
+            }
+        }
+        return commandKeys;
+    }
+
+    boolean isEmpty() {
+        return keys.isEmpty();
+    }
+
+    /** Records that the target has the stream up to this offset, except for the suspect keys. */
+    void setAppliedOffset(long offset) {
+        appliedOffset = offset;
+    }
+
+    /** The offset up to which the target has everything, including the suspect keys. */
+    long consistentOffset() {
+        return keys.isEmpty()
+                ? appliedOffset
+                : Math.min(appliedOffset, keys.values().iterator().next());
+    }
+
+    List<DatabaseKey> oldest(int maxKeys) {
+        return keys.keySet().stream().limit(maxKeys).toList();
+    }
+
+    /** The key equals the source's again. */
+    void markRepaired(DatabaseKey key) {
+        fields.remove(key);
+        keys.remove(key);
+    }
+
+    /**
+     * Adds the suspect keys that the target has stored, and marks those that it lacks as unpersisted.
+     *
+     * @param keysCouldExpire whether keys could expire in the target before this session
+     */
+    void restore(List<DatabaseKey> stored, boolean keysCouldExpire) {
+        renewalsMayHaveFailed = keysCouldExpire;
+        Set<DatabaseKey> inTarget = Set.copyOf(stored);
+        unpersisted.clear();
+        keys.keySet().stream().filter(key -> !inTarget.contains(key)).forEach(unpersisted::add);
+        stored.forEach(key -> keys.putIfAbsent(key, appliedOffset));
+        addReported();
+    }
+
+    /** Clears everything, for a new full copy. */
+    void clear() {
+        reports.clear();
+        fields.clear();
+        keys.clear();
+        unpersisted.clear();
+    }
+
+    /** Returns the keys that are not stored in the target yet, each only once. */
+    List<DatabaseKey> takeUnpersisted() {
+        List<DatabaseKey> added = List.copyOf(unpersisted);
+        unpersisted.clear();
+        return added;
+    }
+}

@@ -1,0 +1,113 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CrossSlotRule;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.RoundTripTime;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads batches of units (commands or whole transactions) from a replication stream, up to an offset that the caller may set. Confined to
+ * one thread.
+ */
+final class UnitBatchReader {
+
+    private static final int BATCH_UNITS = 1_000;
+    /** A batch of a copy that is behind costs this many round trips. */
+    private static final int ROUND_TRIPS_PER_BATCH = 4;
+
+    private static final int ROUND_TRIPS_PER_CROSS_SLOT = 3;
+    /** A batch ends once its commands across slots take this long, so that the copy sees its lag. */
+    private static final long MAX_CROSS_SLOT_MILLIS = 1_000;
+
+    private final CommandStream stream;
+    private final UnknownCommandResolver unknownCommands;
+    private final TargetNodes target;
+    private boolean isExhausted;
+    private long limitOffset = Long.MAX_VALUE;
+    /** A unit that has been read, but ends after {@code limitOffset}. */
+    private @Nullable ReplicationUnit held;
+
+    UnitBatchReader(CommandStream stream, UnknownCommandResolver unknownCommands, TargetNodes target) {
+        this.target = target;
+        this.stream = stream;
+        this.unknownCommands = unknownCommands;
+    }
+
+    /** Holds back the units that end after this offset, until the next call. */
+    void holdAfter(long offset) {
+        limitOffset = offset;
+    }
+
+    /** Whether the next unit is known to end after an offset. */
+    boolean nextEndsAfter(long offset) {
+        return held != null && held.endOffset() > offset;
+    }
+
+    /** Reads the available units, and waits if there is none. Only the last one may exceed the bound on bytes of the heap. */
+    List<ReplicationUnit> read(long maxBytes, long waitNanos)
+            throws RetryLaterException, IOException, InterruptedException {
+        List<ReplicationUnit> units = new ArrayList<>();
+        long bytesLeft = maxBytes;
+        RoundTripTime roundTripTime = target.roundTripTime();
+        int maxUnits = BATCH_UNITS + ROUND_TRIPS_PER_BATCH * (roundTripTime.scaleBatchSize(BATCH_UNITS) - BATCH_UNITS);
+        long millisPerCrossSlot = target.isSharded() ? ROUND_TRIPS_PER_CROSS_SLOT * roundTripTime.millis() : 0;
+        long millisLeft = MAX_CROSS_SLOT_MILLIS;
+        isExhausted = true;
+        ReplicationUnit unit = next(waitNanos);
+        while (unit != null) {
+            units.add(unit);
+            bytesLeft -= unit.endOffset()
+                    - unit.startOffset()
+                    + (long) ApplyQueue.COMMAND_OVERHEAD_BYTES * unit.commandCount();
+            millisLeft -= millisPerCrossSlot == 0 ? 0 : millisPerCrossSlot * countCrossSlotCommands(unit);
+            isExhausted = units.size() < maxUnits && bytesLeft > 0 && millisLeft > 0;
+            unit = isExhausted ? next(0) : null;
+        }
+        return units;
+    }
+
+    /** Whether the last {@link #read} has ended because no further unit was to be had. */
+    boolean isExhausted() {
+        return isExhausted;
+    }
+
+    private static int countCrossSlotCommands(ReplicationUnit unit) {
+        int count = 0;
+        for (int i = 0; i < unit.commandCount(); i++) {
+            RespCommand args = unit.command(i);
+            ReplicatedCommand command = ReplicatedCommand.of(args);
+            if (command != null
+                    && command.crossSlotRule() != CrossSlotRule.ONE_SLOT
+                    && command.crossSlotRule() != CrossSlotRule.INDEPENDENT) {
+                count += Arrays.stream(command.keyPositions().indexesOrEmpty(args))
+                                        .map(args::slot)
+                                        .distinct()
+                                        .count()
+                                > 1
+                        ? 1
+                        : 0;
+            }
+        }
+        return count;
+    }
+
+    private @Nullable ReplicationUnit next(long waitNanos)
+            throws RetryLaterException, IOException, InterruptedException {
+        ReplicationUnit unit = held;
+        if (unit == null) {
+            unit = stream.next(waitNanos);
+            unit = unit == null ? null : unknownCommands.withDefaultNames(unit);
+        }
+        held = unit != null && unit.endOffset() > limitOffset ? unit : null;
+        return held == null ? unit : null;
+    }
+}

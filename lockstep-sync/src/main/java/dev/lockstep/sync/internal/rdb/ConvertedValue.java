@@ -1,0 +1,191 @@
+package dev.lockstep.sync.internal.rdb;
+
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongUnaryOperator;
+import java.util.stream.Collectors;
+
+/**
+ * One value, converted to an RDB encoding that the target reads: as a payload for RESTORE, or as commands if it is too large for one. Each
+ * method reads the value again, so the whole value is never in memory. Not thread-safe.
+ */
+public final class ConvertedValue {
+
+    private static final String BLESS_DROPPED_WARNING =
+            "The source has keys that BLESS protects from eviction, and the target has no"
+                    + " such protection. The keys are copied without it";
+
+    /** Receives the commands that build a value. */
+    public interface CommandSink {
+        void accept(List<byte[]> args) throws InterruptedException, RetryLaterException;
+    }
+
+    private final StoredValue value;
+    private final RdbFormat target;
+    private final RdbType targetType;
+    private final KeyAttributes attributes;
+    private final PayloadBody body;
+    private LongUnaryOperator fieldExpiryMapper = LongUnaryOperator.identity();
+
+    private ConvertedValue(StoredValue value, RdbFormat target, RdbType targetType, PayloadBody body) {
+        this.value = value;
+        this.target = target;
+        this.targetType = targetType;
+        this.body = body;
+        this.attributes = new KeyAttributes(
+                value.attributes().blessed() && target.supports(KeyAttributes.BLESSED_SINCE),
+                value.attributes().metadata());
+    }
+
+    /**
+     * @throws OperatorNeededException if the target cannot hold the value, or only with a loss that is not allowed
+     * @throws RdbDamageException if its bytes are not what its type says
+     */
+    static ConvertedValue of(StoredValue value, RdbFormat target, Set<Loss> allowedLosses)
+            throws IOException, InterruptedException, RetryLaterException {
+        RestoreEncoding encoding = RestoreEncoding.of(value.type(), target);
+        requireAccepted(encoding);
+        if (value.attributes().metadata() != null && !target.supports(KeyAttributes.METADATA_SINCE)) {
+            throw new OperatorNeededException(value.type() + " has metadata of a module (byte 243), which only "
+                    + KeyAttributes.METADATA_SINCE.firstRelease() + " and later releases of Redis read; the target is "
+                    + target.describe() + ". Leave the key out with --exclude, or choose another target.");
+        }
+        PayloadBody body = PayloadBody.of(value, encoding.targetType());
+        List<Loss> refused = body.losses().stream()
+                .filter(loss -> !allowedLosses.contains(loss))
+                .toList();
+        if (!refused.isEmpty()) {
+            throw new OperatorNeededException(value.type() + " has "
+                    + refused.stream().map(Loss::description).collect(Collectors.joining(" and "))
+                    + ", which the target cannot hold: it is " + target.describe() + ". Accept the loss with "
+                    + refused.stream()
+                            .map(loss -> "--lose " + loss.optionValue())
+                            .collect(Collectors.joining(" "))
+                    + ", or leave the key out with --exclude.");
+        }
+        return new ConvertedValue(value, target, encoding.targetType(), body);
+    }
+
+    /**
+     * Judges a key by the reply to TYPE alone.
+     *
+     * @throws OperatorNeededException if the target can hold no value of that type
+     */
+    public static void requireType(String name, RdbFormat target) {
+        RdbType type = RdbType.newTypeNamed(name);
+        if (type != null) {
+            requireAccepted(RestoreEncoding.of(type, target));
+        }
+    }
+
+    private static void requireAccepted(RestoreEncoding encoding) {
+        if (!encoding.isAccepted()) {
+            throw new OperatorNeededException(
+                    encoding.refusal() + " Leave the key out with --exclude, or choose another target.");
+        }
+    }
+
+    /** The same value with postponed expiry times of its hash fields; this object if the target gets no field expiry times. */
+    public ConvertedValue withFieldGrace(ProvisionalTimes times)
+            throws IOException, InterruptedException, RetryLaterException {
+        if (!FieldGrace.appliesTo(targetType)) {
+            return this;
+        }
+        RdbType writtenType = targetType == RdbType.HASH_LISTPACK_EX ? RdbType.HASH_METADATA : targetType;
+        ConvertedValue delayed = new ConvertedValue(
+                value, target, writtenType, new CollectionBody(value, writtenType, times::provisionalMillis));
+        delayed.fieldExpiryMapper = times::provisionalMillis;
+        return delayed;
+    }
+
+    /** One for each thing that the target does not get. They name no key, so that each can be shown once. */
+    public List<String> warnings() {
+        List<String> warnings = new ArrayList<>();
+        body.losses().forEach(loss -> warnings.add(loss.warning()));
+        if (value.attributes().blessed() && !attributes.blessed()) {
+            warnings.add(BLESS_DROPPED_WARNING);
+        }
+        return warnings;
+    }
+
+    /** OTHER for a value whose size in memory does not follow from its strings. */
+    public RdbType.Family family() {
+        return value.type() == RdbType.BITMAP ? RdbType.Family.OTHER : value.type().family;
+    }
+
+    /** Passes the sizes of its strings to the receiver; see {@link ValueSize#measure}. */
+    public long measure(ValueSize.Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
+        return ValueSize.measure(value, family(), receiver);
+    }
+
+    /** Whether a hash or a set arrives as one listpack, which a server keeps however long its elements are. */
+    public boolean isPacked() {
+        return targetType.name().contains("LISTPACK") || targetType.name().contains("ZIPLIST");
+    }
+
+    /** Whether {@link #buildByCommands} can write it in parts. */
+    public boolean isSplittable() {
+        return attributes.isEmpty() && family() != RdbType.Family.STRING && family() != RdbType.Family.OTHER;
+    }
+
+    /** How many bytes the payload has. */
+    public long length() {
+        LazyString.Encoded metadata = attributes.metadata();
+        return (attributes.blessed() ? 1 : 0)
+                + (metadata == null ? 0 : 1 + metadata.to() - metadata.from())
+                + RestorePayload.length(body.length());
+    }
+
+    public void writeTo(ChunkSink chunks) throws IOException, InterruptedException, RetryLaterException {
+        PayloadOutput out = PayloadOutput.to(chunks, length());
+        attributes.writeTo(out);
+        out.writeByte(targetType.code);
+        body.writeTo(out);
+        out.finish(attributes.version(targetType.since().version()));
+    }
+
+    /** The whole payload. */
+    public byte[] bytes() throws IOException, InterruptedException, RetryLaterException {
+        ByteBuffer whole = ByteBuffer.allocate(Math.toIntExact(length()));
+        writeTo((data, length) -> whole.put(data, 0, length));
+        return whole.array();
+    }
+
+    /**
+     * Emits the commands that build the value under a key that does not exist.
+     *
+     * @param maxArgumentBytes the longest argument that the target accepts
+     * @throws OperatorNeededException if no commands can build it; some may have been emitted by then
+     */
+    public void buildByCommands(byte[] key, long maxArgumentBytes, CommandSink commands)
+            throws IOException, InterruptedException, RetryLaterException {
+        ValueCommands builder = new ValueCommands(value, key, maxArgumentBytes, commands);
+        if (!attributes.isEmpty()) {
+            throw builder.tooLarge("no command of sync can attach its marks (BLESS, or metadata of a module)");
+        }
+        try {
+            if (targetType.isStream()) {
+                // A stream of Redis 5 has no counters.
+                // A server would compute wrong ones from a stream without messages.
+                RdbType writtenType = targetType == RdbType.STREAM && target.supports(RdbType.STREAM_2.since())
+                        ? RdbType.STREAM_2
+                        : targetType;
+                ConvertedValue groups =
+                        new ConvertedValue(value, target, writtenType, StreamBody.withoutMessages(value, writtenType));
+                if (groups.length() > Math.min(maxArgumentBytes, LazyString.MAX_BYTES)) {
+                    throw builder.tooLarge("its groups alone have " + groups.length() + " bytes");
+                }
+                builder.buildStream(groups.bytes(), targetType.isAtLeast(RdbType.STREAM_2));
+            } else {
+                builder.buildCollection(body.losses().isEmpty(), fieldExpiryMapper);
+            }
+        } catch (RdbDamageException e) {
+            throw e.withLocation("in " + value.type());
+        }
+    }
+}

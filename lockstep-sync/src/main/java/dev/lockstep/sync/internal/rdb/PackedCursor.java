@@ -1,0 +1,183 @@
+package dev.lockstep.sync.internal.rdb;
+
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+
+/** A cursor over the entries of a listpack, a ziplist or an intset in memory. Integers are returned as decimal text. Not thread-safe. */
+abstract class PackedCursor {
+
+    private static final int END = 255;
+
+    private final byte[] data;
+    private final String description;
+    private int position;
+
+    private PackedCursor(byte[] data, String description) {
+        this.data = data;
+        this.description = description;
+    }
+
+    static PackedCursor listpack(byte[] data) {
+        return new Listpack(data);
+    }
+
+    static PackedCursor ziplist(byte[] data) {
+        return new Ziplist(data);
+    }
+
+    static PackedCursor intset(byte[] data) {
+        return new Intset(data);
+    }
+
+    /** @throws RdbDamageException if there is no entry, or the bytes are not one */
+    abstract byte[] next();
+
+    boolean hasNext() {
+        if (position >= data.length) {
+            throw corruption();
+        }
+        boolean ends = Byte.toUnsignedInt(data[position]) == END;
+        if (ends && position != data.length - 1) {
+            throw corruption();
+        }
+        return !ends;
+    }
+
+    final long nextNumber() {
+        try {
+            return Long.parseLong(new String(next(), StandardCharsets.US_ASCII));
+        } catch (NumberFormatException e) {
+            throw corruption();
+        }
+    }
+
+    final int remaining() {
+        return data.length - position;
+    }
+
+    final int readUnsignedByte() {
+        skip(1);
+        return Byte.toUnsignedInt(data[position - 1]);
+    }
+
+    final void skip(long bytes) {
+        if (bytes < 0 || bytes > remaining()) {
+            throw corruption();
+        }
+        position += (int) bytes;
+    }
+
+    final long readSignedLittleEndian(int bytes) {
+        long number = 0;
+        for (int shift = 0; shift < 8 * bytes; shift += 8) {
+            number |= (long) readUnsignedByte() << shift;
+        }
+        int unused = 64 - 8 * bytes;
+        return number << unused >> unused;
+    }
+
+    final byte[] readBytes(long length) {
+        int from = position;
+        skip(length);
+        return Arrays.copyOfRange(data, from, position);
+    }
+
+    static byte[] toDecimal(long number) {
+        return Long.toString(number).getBytes(StandardCharsets.US_ASCII);
+    }
+
+    final RdbDamageException corruption() {
+        return new RdbDamageException("the " + data.length + " bytes of " + description + " are not one");
+    }
+
+    /** Its size in 4 bytes, its count in 2, the entries, and 255. An entry ends with its length, to be read backwards. */
+    private static final class Listpack extends PackedCursor {
+        Listpack(byte[] data) {
+            super(data, "a listpack");
+            skip(6);
+        }
+
+        @Override
+        byte[] next() {
+            int before = remaining();
+            byte[] entry = entry(readUnsignedByte());
+            int length = before - remaining();
+            skip(length < 128 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : length < 268_435_455 ? 4 : 5);
+            return entry;
+        }
+
+        private byte[] entry(int first) {
+            if (first < 0x80) {
+                return toDecimal(first);
+            } else if (first < 0xc0) {
+                return readBytes(first & 0x3f);
+            } else if (first < 0xe0) {
+                return toDecimal(((first & 0x1f) * 256 + readUnsignedByte()) << 19 >> 19);
+            } else if (first < 0xf0) {
+                return readBytes((first & 0x0f) * 256L + readUnsignedByte());
+            }
+            return switch (first) {
+                case 0xf0 -> readBytes(readSignedLittleEndian(4));
+                case 0xf1 -> toDecimal(readSignedLittleEndian(2));
+                case 0xf2 -> toDecimal(readSignedLittleEndian(3));
+                case 0xf3 -> toDecimal(readSignedLittleEndian(4));
+                case 0xf4 -> toDecimal(readSignedLittleEndian(8));
+                default -> throw corruption();
+            };
+        }
+    }
+
+    /** The encoding of servers before 7.0. Its header has 10 bytes, and an entry begins with the length of the previous one. */
+    private static final class Ziplist extends PackedCursor {
+        Ziplist(byte[] data) {
+            super(data, "a ziplist");
+            skip(10);
+        }
+
+        @Override
+        byte[] next() {
+            skip(readUnsignedByte() == 254 ? 4 : 0);
+            int first = readUnsignedByte();
+            if (first < 0x40) {
+                return readBytes(first);
+            } else if (first < 0x80) {
+                return readBytes((first & 0x3f) * 256L + readUnsignedByte());
+            } else if (first > 0xf0 && first < 0xfe) {
+                return toDecimal(first - 0xf1);
+            }
+            return switch (first) {
+                case 0x80 -> readBytes(Integer.reverseBytes((int) readSignedLittleEndian(4)));
+                case 0xfe -> toDecimal(readSignedLittleEndian(1));
+                case 0xc0 -> toDecimal(readSignedLittleEndian(2));
+                case 0xf0 -> toDecimal(readSignedLittleEndian(3));
+                case 0xd0 -> toDecimal(readSignedLittleEndian(4));
+                case 0xe0 -> toDecimal(readSignedLittleEndian(8));
+                default -> throw corruption();
+            };
+        }
+    }
+
+    /** The width of its numbers in 4 bytes, their count in 4, and the numbers. */
+    private static final class Intset extends PackedCursor {
+        private final int width;
+
+        Intset(byte[] data) {
+            super(data, "an intset");
+            width = (int) readSignedLittleEndian(4);
+            skip(4);
+            if (width != 2 && width != 4 && width != 8) {
+                throw corruption();
+            }
+        }
+
+        @Override
+        boolean hasNext() {
+            return remaining() > 0;
+        }
+
+        @Override
+        byte[] next() {
+            return toDecimal(readSignedLittleEndian(width));
+        }
+    }
+}

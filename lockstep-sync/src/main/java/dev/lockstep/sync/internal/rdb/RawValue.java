@@ -1,0 +1,170 @@
+package dev.lockstep.sync.internal.rdb;
+
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import io.netty.buffer.ByteBuf;
+import java.io.IOException;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The undecoded bytes of the value at which an {@link RdbSplitter} stands in a snapshot, and its payload for RESTORE. A flyweight: valid
+ * until the splitter advances. Not thread-safe.
+ */
+public final class RawValue {
+
+    private final SnapshotBytes snapshot;
+    private final RdbWindow window;
+    private final ValueSkipper skipper;
+    private final Supplier<String> positionDescription;
+    private final RdbString decoded = new RdbString();
+    private final HashTemplates templates;
+    private KeyAttributes attributes = KeyAttributes.NONE;
+    private RdbType type = RdbType.STRING;
+    private long startPosition;
+    private boolean isBeingRead;
+    /** Whether all of it is in the read buffer. */
+    private boolean inWindow;
+
+    /** @param positionDescription describes the cursor's position for messages */
+    RawValue(SnapshotBytes snapshot, RdbWindow window, HashTemplates templates, Supplier<String> positionDescription) {
+        this.snapshot = snapshot;
+        this.window = window;
+        this.skipper = new ValueSkipper(window, snapshot, templates);
+        this.templates = templates;
+        this.positionDescription = positionDescription;
+    }
+
+    /** Advances the cursor past the value that begins there, and records its bounds. */
+    void scan(RdbType valueType, KeyAttributes keyAttributes) throws IOException, InterruptedException {
+        type = valueType;
+        attributes = keyAttributes;
+        isBeingRead = true;
+        window.pin();
+        startPosition = window.position();
+        skipper.skip(valueType);
+        inWindow = window.pinnedIndex() >= 0 && window.index() - window.pinnedIndex() == length();
+        isBeingRead = false;
+    }
+
+    /** Whether the cursor is inside the value. */
+    boolean isBeingRead() {
+        return isBeingRead;
+    }
+
+    public RdbType type() {
+        return type;
+    }
+
+    /** The name that a module gave the type of this value; null if it is not a module's. */
+    public @Nullable String moduleType() throws IOException, InterruptedException {
+        return type == RdbType.MODULE_2
+                ? ModuleData.typeName(RdbWindow.over(bytes(), 0).readLength())
+                : null;
+    }
+
+    private SnapshotBytes bytes() {
+        return inWindow
+                ? SnapshotBytes.of(window.data(), window.pinnedIndex(), window.index())
+                : snapshot.slice(startPosition, window.position());
+    }
+
+    /** Where its bytes begin in the snapshot. */
+    public long startPosition() {
+        return startPosition;
+    }
+
+    /** How many bytes it has in the snapshot. */
+    long length() {
+        return window.position() - startPosition;
+    }
+
+    /** Whether the target takes its bytes as they are. If not, it needs a {@link #conversion}. */
+    public boolean isRestorableAsIs(RestoreEncoding encoding) {
+        return encoding.isAccepted() && encoding.targetType() == type && attributes.isEmpty();
+    }
+
+    /** Whether a {@link #conversion} may be refused. This test costs far less than the conversion. */
+    public boolean mayBeRefused(RestoreEncoding encoding) {
+        return !isRestorableAsIs(encoding)
+                && (!encoding.isAccepted()
+                        || !attributes.isEmpty()
+                        || !type.possibleLossesAs(encoding.targetType()).isEmpty());
+    }
+
+    /**
+     * The value in a form that the target reads; valid until the splitter advances.
+     *
+     * @throws OperatorNeededException if the value is damaged, or the target cannot hold it without a loss that is not allowed
+     */
+    public ConvertedValue conversion(RdbFormat target, Set<Loss> allowedLosses)
+            throws IOException, InterruptedException, RetryLaterException {
+        try {
+            return ConvertedValue.of(
+                    new StoredValue(type, bytes(), length(), attributes, templates), target, allowedLosses);
+        } catch (RdbDamageException e) {
+            throw e.withLocation(describePosition());
+        }
+    }
+
+    /** Whether its bytes can be written at once; if not, they are read from the snapshot once more. */
+    public boolean isInMemory() {
+        return inWindow;
+    }
+
+    /** The length of its payload, if it {@link #isRestorableAsIs}. */
+    public long payloadLength() {
+        return RestorePayload.length(length());
+    }
+
+    /** Appends its payload. Requires {@link #isRestorableAsIs} and {@link #isInMemory}. */
+    public void writePayload(ByteBuf out, RestoreEncoding encoding) {
+        requireInMemory(encoding);
+        RestorePayload.write(out, encoding, window.data(), window.pinnedIndex(), (int) length());
+    }
+
+    /** The same into an array, which has room for {@link #payloadLength} bytes from an index on. */
+    public void writePayload(byte[] out, int offset, RestoreEncoding encoding) {
+        requireInMemory(encoding);
+        RestorePayload.write(out, offset, encoding, window.data(), window.pinnedIndex(), (int) length());
+    }
+
+    private void requireInMemory(RestoreEncoding encoding) {
+        if (!inWindow || !isRestorableAsIs(encoding)) {
+            throw new IllegalStateException(
+                    "A value of " + length() + " bytes is not at hand as " + encoding.targetType());
+        }
+    }
+
+    /** Its payload, whatever its size, to be read from the snapshot. Requires {@link #isRestorableAsIs}. */
+    public RestorePayload payload(RestoreEncoding encoding) {
+        if (!isRestorableAsIs(encoding)) {
+            throw new IllegalStateException(type + " has to be converted to " + encoding.targetType());
+        }
+        return new RestorePayload(snapshot, encoding, startPosition, window.position());
+    }
+
+    /**
+     * The decoded bytes of a string or of a library's code; null if they exceed {@code maxBytes} or are not in the read buffer.
+     *
+     * @throws OperatorNeededException if it does not decompress to its announced length
+     */
+    public @Nullable RdbString decodeString(int maxBytes) {
+        if ((type != RdbType.STRING && type != RdbType.FUNCTION) || !inWindow) {
+            return null;
+        }
+        try {
+            return decoded.read(window.data(), window.pinnedIndex(), window.index(), maxBytes) ? decoded : null;
+        } catch (RdbDamageException e) {
+            throw e.withLocation(describePosition());
+        }
+    }
+
+    private String describePosition() {
+        isBeingRead = true;
+        String description = positionDescription.get();
+        isBeingRead = false;
+        return description;
+    }
+}

@@ -1,0 +1,70 @@
+package dev.lockstep.sync.internal.rdb;
+
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** A snapshot's metadata, as far as it has been read: its format, the data of modules, and the server's auxiliary fields. */
+public final class SnapshotMetadata {
+
+    /** Servers write about ten auxiliary fields; a damaged snapshot must not fill the memory. */
+    private static final int MAX_ENTRIES = 64;
+
+    private final Map<String, String> auxFields = new LinkedHashMap<>();
+    private final Set<String> skippedModuleTypes = new LinkedHashSet<>();
+    private @Nullable RdbFormat format;
+
+    void setFormat(RdbFormat newFormat) {
+        format = newFormat;
+    }
+
+    void addAuxField(String name, String value) {
+        if (auxFields.size() < MAX_ENTRIES) {
+            auxFields.put(name, value);
+        }
+    }
+
+    /** @param moduleType null if it had nothing */
+    void addSkippedModuleType(@Nullable String moduleType) {
+        if (moduleType != null && skippedModuleTypes.size() < MAX_ENTRIES) {
+            skippedModuleTypes.add(moduleType);
+        }
+    }
+
+    /** The types of modules that had {@link ModuleData data} beside the keys, as far as it has been read. */
+    public Set<String> skippedModuleTypes() {
+        return skippedModuleTypes;
+    }
+
+    /** Its RDB format; known once the first item was read. */
+    public RdbFormat format() {
+        if (format == null) {
+            throw new IllegalStateException("Nothing of the snapshot has been read yet");
+        }
+        return format;
+    }
+
+    /** The database that is selected where the stream after it begins. A replica's stream does not say that itself. */
+    public int streamDatabase() {
+        return (int) Math.max(0, number("repl-stream-db", 0));
+    }
+
+    /** An auxiliary field, such as {@code repl-id}; empty if there is none. */
+    public String text(String name) {
+        return auxFields.getOrDefault(name, "");
+    }
+
+    /** An auxiliary field that is a number, such as {@code repl-offset} or {@code repl-stream-db}; {@code otherwise} if there is none. */
+    public long number(String name, long otherwise) {
+        String value = auxFields.get(name);
+        try {
+            return value == null ? otherwise : Long.parseLong(value);
+        } catch (NumberFormatException e) {
+            throw new OperatorNeededException(
+                    "The snapshot's note '" + name + "' is '" + value + "'; expected a number", e);
+        }
+    }
+}

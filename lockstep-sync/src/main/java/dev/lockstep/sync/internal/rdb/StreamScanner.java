@@ -1,0 +1,154 @@
+package dev.lockstep.sync.internal.rdb;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Finds the end of a Redis stream value in an RDB snapshot, and the byte ranges in it that older servers do not know. Not thread-safe. */
+final class StreamScanner {
+    /* Each stream encoding only adds fields to the previous one. So an older encoding is the same bytes with some ranges cut out. */
+
+    private static final int ID_BYTES = 16;
+    private static final int TIME_BYTES = 8;
+    private static final int MAX_PARTS = 1 << 20;
+
+    /** Bytes that the types before {@code since} lack. The range is empty if the stream itself has such an older type. */
+    record Part(long from, long to, RdbType since) {}
+
+    /** A group with entries that XNACK released: the positions of its count of consumers, and of the count of those entries. */
+    record Released(long countFrom, long countTo, long consumers, long idsPosition) {}
+
+    private final RdbWindow window;
+    private final boolean recordsParts;
+    private final List<Part> parts = new ArrayList<>();
+    private final List<Released> released = new ArrayList<>();
+    private boolean duplicateIds;
+    private long groupsPosition;
+
+    /** @param recordsParts whether it records the ranges; it then serves for one stream only */
+    StreamScanner(RdbWindow window, boolean recordsParts) {
+        this.window = window;
+        this.recordsParts = recordsParts;
+    }
+
+    /** Goes from the first byte of a stream to the one after its last. */
+    void skip(RdbType type) throws IOException, InterruptedException {
+        for (long nodes = window.readCount(); nodes > 0; nodes--) {
+            window.skipString();
+            window.skipString();
+        }
+        // The length and the last ID; then the first ID, the highest deleted ID and the count of added entries.
+        skipNumbers(3);
+        skipCounters(type, 5);
+        groupsPosition = window.position();
+        for (long groups = window.readCount(); groups > 0; groups--) {
+            skipGroup(type);
+        }
+        if (type.isAtLeast(RdbType.STREAM_4)) {
+            long from = window.position();
+            skipDuplicateIds();
+            recordPart(from, RdbType.STREAM_4);
+        }
+    }
+
+    private void skipGroup(RdbType type) throws IOException, InterruptedException {
+        // The name, the last delivered ID, and the count of entries read.
+        window.skipString();
+        skipNumbers(2);
+        skipCounters(type, 1);
+        for (long pending = window.readCount(); pending > 0; pending--) {
+            window.skip(ID_BYTES + TIME_BYTES);
+            window.readLength();
+        }
+        long countFrom = window.position();
+        long consumers = window.readCount();
+        long countTo = window.position();
+        for (long left = consumers; left > 0; left--) {
+            window.skipString();
+            window.skip(TIME_BYTES);
+            if (type.isAtLeast(RdbType.STREAM_3)) {
+                window.skip(TIME_BYTES); // when the consumer was last active
+                recordPart(window.position() - TIME_BYTES, RdbType.STREAM_3);
+            }
+            skipIds();
+        }
+        if (type.isAtLeast(RdbType.STREAM_5)) {
+            long from = window.position();
+            if (skipIds() == 0) {
+                recordPart(from, RdbType.STREAM_5);
+            } else if (recordsParts && hasRecordedAll()) {
+                released.add(new Released(countFrom, countTo, consumers, from));
+            }
+        }
+    }
+
+    /** The counters from which a server computes the lag of a group. */
+    private void skipCounters(RdbType type, int count) throws IOException, InterruptedException {
+        if (type.isAtLeast(RdbType.STREAM_2)) {
+            long from = window.position();
+            skipNumbers(count);
+            recordPart(from, RdbType.STREAM_2);
+        } else if (count == 1) {
+            recordPart(window.position(), RdbType.STREAM_2);
+        }
+    }
+
+    private long skipIds() throws IOException, InterruptedException {
+        long ids = window.readCount();
+        for (long left = ids; left > 0; left--) {
+            window.skip(ID_BYTES);
+        }
+        return ids;
+    }
+
+    /** What a stream remembers of its producers' messages, so that none is added twice. */
+    private void skipDuplicateIds() throws IOException, InterruptedException {
+        skipNumbers(2);
+        for (long left = window.readCount(); left > 0; left--) {
+            window.skipString();
+            long messages = window.readCount();
+            duplicateIds |= messages > 0;
+            for (; messages > 0; messages--) {
+                window.skipString();
+                skipNumbers(2);
+            }
+        }
+        skipNumbers(2);
+    }
+
+    /** Skips numbers that may use all 64 bits. */
+    private void skipNumbers(int count) throws IOException, InterruptedException {
+        for (int i = 0; i < count; i++) {
+            window.readLength();
+        }
+    }
+
+    /** Notes a part that ends at the cursor. */
+    private void recordPart(long from, RdbType since) {
+        if (recordsParts && hasRecordedAll()) {
+            parts.add(new Part(from, window.position(), since));
+        }
+    }
+
+    /** False if the stream has too many parts to remember. */
+    boolean hasRecordedAll() {
+        return parts.size() + released.size() <= MAX_PARTS;
+    }
+
+    List<Part> parts() {
+        return parts;
+    }
+
+    List<Released> released() {
+        return released;
+    }
+
+    boolean hasDuplicateIds() {
+        return duplicateIds;
+    }
+
+    /** Where the count of groups stands. */
+    long groupsPosition() {
+        return groupsPosition;
+    }
+}

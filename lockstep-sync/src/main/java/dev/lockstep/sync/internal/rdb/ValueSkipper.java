@@ -1,0 +1,132 @@
+package dev.lockstep.sync.internal.rdb;
+
+import java.io.IOException;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.Objects;
+
+/** Finds the end of a value in an RDB snapshot, by reading its lengths and skipping its content. Not thread-safe. */
+final class ValueSkipper {
+
+    private final RdbWindow window;
+    /** Made once, not for every value. */
+    private final Map<RdbType, Part> layouts = new EnumMap<>(RdbType.class);
+
+    private final StreamScanner stream;
+    private final SnapshotBytes source;
+    private final HashTemplates templates;
+
+    /** @param source what the window slides over */
+    ValueSkipper(RdbWindow window, SnapshotBytes source, HashTemplates templates) {
+        this.source = source;
+        this.templates = templates;
+        this.window = window;
+        this.stream = new StreamScanner(window, false);
+        for (RdbType type : RdbType.values()) {
+            layouts.put(type, layout(type));
+        }
+    }
+
+    /** Goes from the first byte of a value of this type to the one after its last. */
+    void skip(RdbType type) throws IOException, InterruptedException {
+        Objects.requireNonNull(layouts.get(type)).skip();
+    }
+
+    private interface Part {
+        void skip() throws IOException, InterruptedException;
+    }
+
+    /** A switch expression, so that the compiler names it when a type is missing. */
+    private Part layout(RdbType type) {
+        Part string = window::skipString;
+        Part number = window::readLength;
+        Part eightBytes = () -> window.skip(8); // a time, or a score
+        Part pair = sequence(string, string);
+        return switch (type) {
+            case STRING, HASH_ZIPMAP, LIST_ZIPLIST, SET_INTSET, ZSET_ZIPLIST, HASH_ZIPLIST -> string;
+            case HASH_LISTPACK, ZSET_LISTPACK, SET_LISTPACK, HASH_TEMPLATE_LISTPACK_REF, FUNCTION -> string;
+            case LIST, SET, LIST_QUICKLIST -> repeated(string);
+            case LIST_QUICKLIST_2 -> repeated(sequence(number, string));
+            case HASH -> repeated(pair);
+            case ZSET -> repeated(sequence(string, this::skipTextScore));
+            case ZSET_2, SET_2 -> repeated(sequence(string, eightBytes));
+            case HASH_2 -> repeated(sequence(pair, eightBytes));
+            case HASH_METADATA -> sequence(eightBytes, repeated(sequence(number, pair)));
+            case SET_METADATA -> sequence(eightBytes, repeated(sequence(number, string)));
+            case HASH_LISTPACK_EX, SET_LISTPACK_EX -> sequence(eightBytes, string);
+            case ARRAY -> this::skipArray;
+            case PATH_HASH -> repeated(sequence(string, repeated(pair)));
+            case HASH_TEMPLATE_LISTPACK -> sequence(this::skipInlineNames, string);
+            case HASH_TEMPLATE_ARRAY -> () -> skipStrings(skipInlineNames());
+            case HASH_TEMPLATE_ARRAY_REF -> () -> skipStrings(templates.size(window.readCount()));
+            case BITMAP -> sequence(window::readCount, string);
+            case MODULE_2 -> sequence(number, () -> ModuleData.skipFields(window));
+            case STREAM, STREAM_2, STREAM_3, STREAM_4, STREAM_5 -> () -> stream.skip(type);
+        };
+    }
+
+    private static Part sequence(Part first, Part second) {
+        return () -> {
+            first.skip();
+            second.skip();
+        };
+    }
+
+    /** A count, and so many parts. Each has a byte at least, so that a wrong count ends where the snapshot does. */
+    private Part repeated(Part part) {
+        return () -> {
+            for (long left = window.readCount(); left > 0; left--) {
+                part.skip();
+            }
+        };
+    }
+
+    private void skipTextScore() throws IOException, InterruptedException {
+        int digits = window.readUnsignedByte();
+        window.skip(digits >= 253 ? 0 : digits); // 253 to 255 are NaN and the infinities, without digits
+    }
+
+    private void skipStrings(long count) throws IOException, InterruptedException {
+        for (long left = count; left > 0; left--) {
+            window.skipString();
+        }
+    }
+
+    private void skipArray() throws IOException, InterruptedException {
+        long elements = window.readCount();
+        if (window.readLength() == 1) {
+            window.readLength(); // where ARINSERT goes on
+        }
+        for (; elements > 0; elements--) {
+            window.readLength();
+            long tag = window.readLength();
+            if (tag == 1 || tag == 2) { // an integer or a float
+                window.skip(8);
+            } else if (tag == 0 || tag == 3) {
+                window.skipString();
+            } else {
+                throw new RdbDamageException(
+                        "before byte " + window.position() + " an array has an element of the kind " + tag);
+            }
+        }
+    }
+
+    /** Skips the names of a hash that brings its template along, and returns how many they are. */
+    private long skipInlineNames() throws IOException, InterruptedException {
+        long form = window.readLength();
+        if (form == 0) {
+            PackedCursor names =
+                    PackedCursor.listpack(LazyString.read(window, source).bytes());
+            long count = 0;
+            for (; names.hasNext(); names.next()) {
+                count++;
+            }
+            return count;
+        } else if (form != 1) {
+            throw new RdbDamageException("before byte " + window.position() + " a template has the form " + form);
+        }
+        long count = window.readCount();
+        skipStrings(count);
+        return count;
+    }
+}

@@ -1,0 +1,53 @@
+package dev.lockstep.sync.internal.server;
+
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.TopologyListener;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Warns when a single server's URI leads to a former primary. Without sentinels only the operator knows which server the application
+ * uses. Confined to the topology's thread.
+ */
+final class OutdatedUriWarner implements TopologyListener {
+
+    private static final Logger LOG = LoggerFactory.getLogger(OutdatedUriWarner.class);
+
+    private final List<NodeAddress> seeds;
+    private String lastWarning = "";
+
+    OutdatedUriWarner(List<NodeAddress> seeds) {
+        this.seeds = seeds;
+    }
+
+    @Override
+    public void onTopology(Topology before, Topology after) {
+        for (Shard shard : after.shards()) {
+            String warning = warning(shard);
+            if (!warning.isEmpty() && !warning.equals(lastWarning)) {
+                LOG.warn("{}", warning);
+            }
+            lastWarning = warning;
+        }
+    }
+
+    private String warning(Shard shard) {
+        Node primary = shard.primary();
+        if (primary == null || seeds.contains(primary.address())) {
+            return "";
+        }
+        return ShardNodes.formerPrimaries(shard, seeds)
+                .findFirst()
+                .map(former -> former.reachable()
+                        ? former.address() + " answers as a primary again, but this command has moved on to "
+                                + primary.address() + ". If your application uses " + former.address()
+                                + ", restart this command now. If not, make that server a replica"
+                        : primary.address() + " has taken over from " + former.address()
+                                + ". Before the next start, make the URI lead to the new primary")
+                .orElse("");
+    }
+}

@@ -1,0 +1,62 @@
+package dev.lockstep.sync.internal.sink;
+
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import org.jspecify.annotations.Nullable;
+
+/** Reads and writes metadata of a copy in the target, in hash fields that older releases ignore. Confined to one thread. */
+public final class CopyMetadata {
+    /* They are fields of the checkpoints' hash of slot 0. Every release reads only the fields of that hash that it knows, and removes
+     * the hash at a cut-over. */
+
+    public enum Field {
+        /** For each shard: its primary's run id when the shard's copy was last live (caught up with the source). */
+        LIVE(true),
+        /** For each shard: that primary's {@code master_replid2} at the same time. */
+        PARENT(true),
+        /** For each shard: how many keys each server of the target had evicted when its full copy began. */
+        EVICTED(true),
+        /** The addresses that the user had given for the source when a shard was last live. */
+        SOURCE(false),
+        /** The number and the server of a shard that has lost its data, until the user accepts that or the shard is live. */
+        LOST(false);
+
+        private final boolean isPerShard;
+
+        Field(boolean isPerShard) {
+            this.isPerShard = isPerShard;
+        }
+    }
+
+    private final ServerConnection connection;
+    private final String key;
+    private final int shardNumber;
+
+    /** Accesses the metadata of the whole copy. */
+    public CopyMetadata(TargetStore store) {
+        this(store, 0);
+    }
+
+    /** Accesses the metadata of the whole copy and of one source shard. */
+    public CopyMetadata(TargetStore store, int shardNumber) {
+        this.connection = store.connection();
+        this.key = store.metadataKeys().checkpointKey(0);
+        this.shardNumber = shardNumber;
+    }
+
+    public @Nullable String read(Field field) throws RetryLaterException, InterruptedException {
+        return connection.call("HGET", key, fieldName(field)).string();
+    }
+
+    public void write(Field field, String text) throws RetryLaterException, InterruptedException {
+        connection.call("HSET", key, fieldName(field), text);
+    }
+
+    public void remove(Field field) throws RetryLaterException, InterruptedException {
+        connection.call("HDEL", key, fieldName(field));
+    }
+
+    private String fieldName(Field field) {
+        return field.isPerShard ? TargetStore.checkpointField(shardNumber) + ":" + field : field.name();
+    }
+}

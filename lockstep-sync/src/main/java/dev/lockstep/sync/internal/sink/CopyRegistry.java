@@ -1,0 +1,195 @@
+package dev.lockstep.sync.internal.sink;
+
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.SelectionOverlap;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Maintains one copy's entry in the target's registry of named copies. Copies with {@code --copy-name} may share a target, and the registry
+ * ensures that no two of them write the same keys. Thread-safe.
+ */
+public final class CopyRegistry {
+    /* The entries are fields of the hash in which an unnamed copy keeps its records, because older releases fail on an unknown field there.
+     * With a separate key, they would assume that the target has no copy, and remove the data of all sources. */
+
+    static final String FIELD_PREFIX = "copy:";
+
+    private static final String KEY = MetadataKeys.UNNAMED.recordsKey();
+    private static final String SOURCE_SEPARATOR = " from ";
+    private static final int MAX_ATTEMPTS = 20;
+
+    private final KeySelection selection;
+    private final String entry;
+    private volatile boolean registered;
+    private volatile Set<String> otherCopyNames = Set.of();
+
+    /** @param source for messages, without secrets */
+    public CopyRegistry(KeySelection selection, String source) {
+        this.selection = selection;
+        this.entry = selection + SOURCE_SEPARATOR + source;
+    }
+
+    /**
+     * The copies into a deployment.
+     *
+     * @param entries the selection and the source of each named copy
+     * @param hasUnnamed whether a copy without a name has records or the lease there
+     */
+    public record Listing(Map<String, String> entries, boolean hasUnnamed) {
+
+        /** Parses the record hash of the unnamed copy, and its lease key if that was read. */
+        public static Listing of(Reply records, @Nullable Reply lease) {
+            Map<String, Reply> fields = records.fields();
+            Map<String, String> entries = new TreeMap<>();
+            fields.forEach((field, value) -> {
+                if (field.startsWith(FIELD_PREFIX)) {
+                    entries.put(field.substring(FIELD_PREFIX.length()), String.valueOf(value.string()));
+                }
+            });
+            return new Listing(entries, fields.size() > entries.size() || (lease != null && lease.bytes() != null));
+        }
+
+        /** The names of all copies except the given one. */
+        public List<String> otherNames(MetadataKeys metadataKeys) {
+            return entries.keySet().stream()
+                    .filter(name -> !name.equals(metadataKeys.name()))
+                    .toList();
+        }
+
+        /** Whether a copy has a name that is not listed: it is new, or was dropped. */
+        boolean isUnregistered(MetadataKeys metadataKeys) {
+            return metadataKeys.isNamed() && !entries.containsKey(metadataKeys.name());
+        }
+
+        /** Why a copy of this selection cannot be made into the deployment, and what to do; null if it can. */
+        public @Nullable String rejectionReason(KeySelection selection) {
+            MetadataKeys metadataKeys = selection.metadataKeys();
+            if (!metadataKeys.isNamed()) {
+                return entries.isEmpty()
+                        ? null
+                        : "The target holds the named copies " + entries.keySet()
+                                + ", whose keys this copy could remove."
+                                + " Give this one a name too, with --copy-name. If they were given up, "
+                                + removalAdvice(entries.keySet());
+            }
+            if (hasUnnamed) {
+                return "The target holds a copy without a name; expected only copies with --copy-name. Stop that one, delete"
+                        + " the target's keys that begin with " + MetadataKeys.PREFIX
+                        + ", and start it with a name too";
+            }
+            for (String name : otherNames(metadataKeys)) {
+                String other = String.valueOf(entries.get(name));
+                String example = SelectionOverlap.findCollision(selection, selectionOf(name, other));
+                if (example != null) {
+                    return "The copy '" + metadataKeys.name() + "' could write the same keys as the copy '" + name
+                            + "' ("
+                            + other + "): " + example
+                            + ". Keep them apart with --map-prefix, such as =" + metadataKeys.name()
+                            + ":, with --databases and --map-database, or with --include and --exclude. If '" + name
+                            + "' was given up, " + removalAdvice(Set.of(name));
+                }
+            }
+            return null;
+        }
+
+        private static String removalAdvice(Set<String> names) {
+            return "run this at the target: HDEL '" + KEY + "' " + FIELD_PREFIX
+                    + String.join(" " + FIELD_PREFIX, names);
+        }
+
+        private static KeySelection selectionOf(String name, String entry) {
+            try {
+                return KeySelection.parse(entry.substring(0, entry.indexOf(SOURCE_SEPARATOR)));
+            } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
+                throw new OperatorNeededException(
+                        "The target says that the copy '" + name + "' takes \"" + entry
+                                + "\", which cannot be read. Use the"
+                                + " release that began that copy. If it was given up, " + removalAdvice(Set.of(name)),
+                        e);
+            }
+        }
+    }
+
+    MetadataKeys metadataKeys() {
+        return selection.metadataKeys();
+    }
+
+    /**
+     * Adds a named copy to the list, or changes its entry. A copy without a name only checks that it is alone. Call it with the lease.
+     *
+     * @param node the owner of slot 0
+     * @throws OperatorNeededException if another copy is in the way
+     */
+    public void register(ServerConnection node) throws RetryLaterException, InterruptedException {
+        Listing listing = read(node);
+        if (!metadataKeys().isNamed()) {
+            requireNoConflict(listing);
+            return;
+        }
+        // An entry that is there already needs no check: each later copy was checked against it.
+        for (int attempt = 0; !entry.equals(listing.entries().get(metadataKeys().name())); attempt++) {
+            if (attempt == MAX_ATTEMPTS) {
+                throw new RetryLaterException("other processes kept changing the target's list of copies");
+            }
+            node.call("WATCH", KEY, MetadataKeys.UNNAMED.leaseOwnerKey());
+            requireNoConflict(read(node));
+            node.callInTransaction(
+                    RespCommand.of("HSET", KEY, FIELD_PREFIX + metadataKeys().name(), entry));
+            listing = read(node);
+        }
+        otherCopyNames = Set.copyOf(listing.otherNames(metadataKeys()));
+        registered = true;
+    }
+
+    private void requireNoConflict(Listing listing) {
+        String rejectionReason = listing.rejectionReason(selection);
+        if (rejectionReason != null) {
+            throw new OperatorNeededException(rejectionReason);
+        }
+    }
+
+    /** A copy that was dropped from the list must not resume: another may have had its keys since. Call it with the lease. */
+    void deleteRecordsIfUnregistered(ServerConnection node) throws RetryLaterException, InterruptedException {
+        if (metadataKeys().isNamed() && read(node).isUnregistered(metadataKeys())) {
+            node.call("DEL", metadataKeys().recordsKey(), metadataKeys().checkpointKey(0));
+        }
+    }
+
+    public static Listing read(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return Listing.of(node.call("HGETALL", KEY), node.call("GET", MetadataKeys.UNNAMED.leaseOwnerKey()));
+    }
+
+    /**
+     * Restores the entry after a flush or a failover of the target has removed it.
+     *
+     * @param leaseWasGone whether a named copy may have begun beside one without a name
+     */
+    void restoreEntry(ServerConnection node, boolean leaseWasGone) throws RetryLaterException, InterruptedException {
+        if (metadataKeys().isNamed() ? registered : leaseWasGone) {
+            register(node);
+        }
+    }
+
+    /** Whether a server has the entry of another copy that shared the target at the last registration. */
+    boolean listsKnownCopy(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return !Collections.disjoint(otherCopyNames, read(node).entries().keySet());
+    }
+
+    public void unregister(ServerConnection node) throws RetryLaterException, InterruptedException {
+        registered = false;
+        if (metadataKeys().isNamed()) {
+            node.call("HDEL", KEY, FIELD_PREFIX + metadataKeys().name());
+        }
+    }
+}

@@ -1,0 +1,154 @@
+package dev.lockstep.sync.internal.sink;
+
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SourceLostDataException;
+import dev.lockstep.sync.internal.sink.CopyMetadata.Field;
+import dev.lockstep.topology.Deployment;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Prevents a source shard that has restarted without its data from emptying the target. Confined to one thread.
+ *
+ * <p>Applications write again at once, so such a source is hardly ever empty. The test is how many of the target's keys it still has. The
+ * caller skips that test for a source whose changes it has followed, since that one has deleted the other keys itself.
+ */
+public final class SourceLossGuard {
+
+    /* The PSYNC copy and the key-by-key copy store the same metadata, so the guard still works after a switch between them. The LOST field
+     * holds "<shard number> <primary address>". */
+
+    /** The shard number that a copy key by key passes, since its one thread copies all shards. */
+    public static final int ALL_SHARDS = 0;
+
+    /** A source shard that may have lost its data, because the copy has not seen all its changes. */
+    public interface SuspectShard {
+
+        /** How many keys of the shard the target has, and how many of them the source lacks. */
+        TargetSweep.KeyCount countKeys() throws RetryLaterException, InterruptedException;
+
+        /** The address of its primary. */
+        String primary() throws RetryLaterException, InterruptedException;
+    }
+
+    private final CopyContext context;
+    private final TargetStore store;
+    private final CopyMetadata metadata;
+    private final int shardNumber;
+
+    /** @param shardNumber of the source shard, or {@link #ALL_SHARDS} */
+    public SourceLossGuard(CopyContext context, TargetStore store, int shardNumber) {
+        this.context = context;
+        this.store = store;
+        this.metadata = new CopyMetadata(store);
+        this.shardNumber = shardNumber;
+    }
+
+    /**
+     * Records that the copy is live (has caught up): from now on the target holds data worth protecting.
+     *
+     * @param primaries the source's primaries, by shard number
+     */
+    public void arm(Deployment source, Map<Integer, SourceProcess> primaries)
+            throws RetryLaterException, InterruptedException {
+        for (Map.Entry<Integer, SourceProcess> shard : primaries.entrySet()) {
+            CopyMetadata shardMetadata = new CopyMetadata(store, shard.getKey());
+            shardMetadata.write(
+                    Field.PARENT, Objects.requireNonNull(shard.getValue().parentReplicationId()));
+            shardMetadata.write(Field.LIVE, shard.getValue().runId());
+        }
+        metadata.write(Field.SOURCE, DeploymentIdentity.configuredAddress(source));
+        String lossEntry = metadata.read(Field.LOST);
+        if (lossEntry != null && isOwnShard(lossEntry)) {
+            metadata.remove(Field.LOST); // a server that has the data has taken over
+        }
+        context.markLive(shardNumber);
+    }
+
+    private boolean isOwnShard(String lossEntry) {
+        int shard = Integer.parseInt(lossEntry.substring(0, lossEntry.indexOf(' ')));
+        return shardNumber == ALL_SHARDS ? context.options().member.owns(shard) : shard == shardNumber;
+    }
+
+    /** A shard's primary when the copy was last live; null if it never was, or only with an older release. */
+    public @Nullable SourceProcess primaryWhenLive(int shard) throws RetryLaterException, InterruptedException {
+        CopyMetadata shardMetadata = new CopyMetadata(store, shard);
+        String runId = shardMetadata.read(Field.LIVE);
+        return runId == null ? null : new SourceProcess(runId, shardMetadata.read(Field.PARENT));
+    }
+
+    /** Whether an earlier check has found a loss that the user has not accepted yet. */
+    public boolean hasRecordedLoss() throws RetryLaterException, InterruptedException {
+        return metadata.read(Field.LOST) != null;
+    }
+
+    /** The address at which an earlier check has found a loss in a shard of this guard; null if none has. */
+    public @Nullable String primaryOfRecordedLoss() throws RetryLaterException, InterruptedException {
+        String lossEntry = metadata.read(Field.LOST);
+        return lossEntry != null && isOwnShard(lossEntry) ? primaryIn(lossEntry) : null;
+    }
+
+    private static String primaryIn(String lossEntry) {
+        return lossEntry.substring(lossEntry.indexOf(' ') + 1);
+    }
+
+    /** Returns whether {@code --accept-loss} applies, which it does until the copy is live again. If so, clears the recorded loss. */
+    public boolean clearLossIfAccepted() throws RetryLaterException, InterruptedException {
+        boolean accepted = context.options().acceptsSourceDataLoss && !context.hasBeenLive(shardNumber);
+        if (accepted) {
+            metadata.remove(Field.LOST);
+        }
+        return accepted;
+    }
+
+    /**
+     * Checks a source that differs from the original source of the target's data.
+     *
+     * @return whether it has the original's URI, as after a cluster was rebuilt, so that each of its shards must still be checked
+     * @throws SourceLostDataException if the original has lost its data
+     */
+    public boolean checkOtherSource(String configuredAddress) throws RetryLaterException, InterruptedException {
+        if (context.options().acceptsSourceDataLoss) {
+            return false;
+        }
+        if (hasRecordedLoss()) {
+            throw new SourceLostDataException(
+                    "The copy in the target was stopped because its source had lost its data, and this"
+                            + " source is another one. Nothing was removed: the target may hold the last copy. To make it equal"
+                            + " to this source all the same, start with --accept-loss");
+        }
+        return configuredAddress.equals(metadata.read(Field.SOURCE));
+    }
+
+    /**
+     * Call it before any of the suspect's data is written to the target.
+     *
+     * @param restartDescription how the source has come back, as words for the message
+     * @throws SourceLostDataException if it lacks more than half of the target's keys, or did at an earlier check
+     */
+    public void check(int shard, String restartDescription, SuspectShard suspect)
+            throws RetryLaterException, InterruptedException {
+        String lossEntry = metadata.read(Field.LOST);
+        TargetSweep.KeyCount keys = suspect.countKeys();
+        // Keys that applications write again do not end a refusal: the old values are still lost.
+        if (lossEntry == null) {
+            if (2 * keys.missingAtSource() <= keys.total()) {
+                return;
+            }
+            lossEntry = shard + " " + suspect.primary();
+            metadata.write(Field.LOST, lossEntry);
+        }
+        throw new SourceLostDataException(String.format(
+                Locale.ROOT,
+                "The source %s has lost its data: it came back %s. A copy would remove %,d of the %,d keys"
+                        + " that the target holds of the shard, so nothing was changed. If you need those keys, move the application"
+                        + " to the target, or restore the source. After a restore, or if the keys were deleted on purpose while sync was"
+                        + " away, make the target equal to the source: start with --accept-loss",
+                primaryIn(lossEntry),
+                restartDescription,
+                keys.missingAtSource(),
+                keys.total()));
+    }
+}

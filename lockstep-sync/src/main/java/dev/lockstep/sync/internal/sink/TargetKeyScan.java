@@ -1,0 +1,201 @@
+package dev.lockstep.sync.internal.sink;
+
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.Keyspace;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/**
+ * Scans the target's keys in some slots, page by page, and skips the copy's metadata keys. Confined to one thread; the target may be
+ * written to between two pages.
+ */
+public final class TargetKeyScan {
+    /* The scan sees every key that exists throughout, unless its slot moves from a node that is not scanned yet to one that is. So
+     * each node is asked for its slots before and after. If they differ, or slots are moving, the scan fails. */
+
+    private static final RespCommand KEYSPACE = RespCommand.of("INFO", "keyspace");
+
+    /** Handles the keys of one page, while their database is selected. */
+    public interface PageHandler {
+        void onPage(TargetNode primary, int database, List<byte[]> keys)
+                throws RetryLaterException, InterruptedException;
+    }
+
+    private record NodeDatabase(TargetNode primary, int database) {}
+
+    private final TargetNodes primaries;
+    private final BitSet slots;
+    private final KeySelection selection;
+    private final PageHandler handler;
+    private final ArrayDeque<NodeDatabase> remaining = new ArrayDeque<>();
+    private final Map<TargetNode, BitSet> initialSlotsByNode;
+    private String cursor = ScanPage.START;
+
+    /** @param slots the slots of the keys' names at the source, even if that is not a cluster */
+    public static TargetKeyScan of(TargetNodes primaries, BitSet slots, KeySelection selection, PageHandler handler)
+            throws RetryLaterException, InterruptedException {
+        return new TargetKeyScan(primaries, slots, selection, -1, false, handler);
+    }
+
+    /**
+     * @param onlyDatabase the only database; -1 for all
+     * @param onlyExpiring whether to skip a database in which no key expires except the copy's own lease
+     */
+    public TargetKeyScan(
+            TargetNodes primaries,
+            BitSet slots,
+            KeySelection selection,
+            int onlyDatabase,
+            boolean onlyExpiring,
+            PageHandler handler)
+            throws RetryLaterException, InterruptedException {
+        this.primaries = primaries;
+        this.slots = selection.slots();
+        this.slots.and(slots);
+        this.selection = selection;
+        this.handler = handler;
+        this.initialSlotsByNode = primaries.isSharded() ? slotsOfEach(primaries) : Map.of();
+        for (NodeDatabase location : databasesToScan(onlyExpiring)) {
+            if ((onlyDatabase < 0 || location.database() == onlyDatabase)
+                    && selection.hasDatabase(location.database())
+                    && mayHaveKeys(location.primary())) {
+                remaining.add(location);
+            }
+        }
+    }
+
+    /** A key that is not renamed has the same slot on both sides. */
+    private boolean mayHaveKeys(TargetNode primary) {
+        BitSet nodeSlots = initialSlotsByNode.get(primary);
+        return nodeSlots == null || selection.mapping().renamesKeys() || nodeSlots.intersects(slots);
+    }
+
+    /** @throws RetryLaterException if a scan could not begin, because a slot of this sharded target is migrating or importing */
+    public static void requireNoOpenSlots(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        slotsOfEach(primaries);
+    }
+
+    public void run() throws RetryLaterException, InterruptedException {
+        while (scanNextPage()) {
+            // each page goes to the handler
+        }
+    }
+
+    /** Handles the next page; false if it was the last. */
+    public boolean scanNextPage() throws RetryLaterException, InterruptedException {
+        NodeDatabase location = remaining.peek();
+        if (location != null) {
+            scanPage(location);
+        }
+        if (remaining.isEmpty()
+                && primaries.isSharded()
+                && !slotsOfEach(primaries).equals(initialSlotsByNode)) {
+            throw slotsMovingError("");
+        }
+        return !remaining.isEmpty();
+    }
+
+    private void scanPage(NodeDatabase location) throws RetryLaterException, InterruptedException {
+        ServerConnection node = location.primary().connection();
+        ScanPage page = node.scanLargePage(location.database(), cursor);
+        cursor = page.cursor();
+        List<byte[]> keys = new ArrayList<>(page.keys());
+        keys.removeIf(key -> !isSelected(key, location.database()));
+        node.selectDatabase(location.database());
+        handler.onPage(location.primary(), location.database(), keys);
+        node.resetDatabase(location.database());
+        if (page.isLast()) {
+            remaining.remove();
+        }
+    }
+
+    private boolean isSelected(byte[] key, int database) {
+        // A copy that shares the target may be building a large value in any database.
+        return !((database == 0 || primaries.metadataKeys().isNamed())
+                        && MetadataKeys.isMetadataKey(ByteBuffer.wrap(key)))
+                && selection.selects(database, key)
+                && slots.get(selection.sourceSlot(key));
+    }
+
+    private List<NodeDatabase> databasesToScan(boolean onlyExpiring) throws RetryLaterException, InterruptedException {
+        if (primaries.isSharded() && !onlyExpiring) {
+            return primaries.all().stream()
+                    .map(primary -> new NodeDatabase(primary, 0))
+                    .toList();
+        }
+        // The lease may expire at any time, so it is checked before and after the count. A full server would refuse a
+        // transaction.
+        TargetNode first = primaries.nodeOf(0);
+        RespCommand lease = RespCommand.of("PTTL", primaries.metadataKeys().leaseOwnerKey());
+        List<Reply> replies = first.connection().callInDatabase(0, List.of(lease, KEYSPACE, lease), error -> false);
+        boolean leased = replies.get(0).number(-1) >= 0 && replies.get(2).number(-1) >= 0;
+        List<NodeDatabase> databases = new ArrayList<>(databasesToScan(first, replies.get(1), leased, onlyExpiring));
+        List<TargetNode> others = primaries.all();
+        others.remove(first);
+        List<Reply> keyspaces = callEach(others, KEYSPACE);
+        for (int i = 0; i < others.size(); i++) {
+            databases.addAll(databasesToScan(others.get(i), keyspaces.get(i), false, onlyExpiring));
+        }
+        return databases;
+    }
+
+    private static List<NodeDatabase> databasesToScan(
+            TargetNode primary, Reply keyspace, boolean leased, boolean onlyExpiring) {
+        return Keyspace.of(keyspace.info()).stream()
+                .filter(line -> !onlyExpiring || line.expires() > (leased && line.database() == 0 ? 1 : 0))
+                .map(line -> new NodeDatabase(primary, line.database()))
+                .toList();
+    }
+
+    private static List<Reply> callEach(List<TargetNode> nodes, RespCommand command)
+            throws RetryLaterException, InterruptedException {
+        return ServerConnection.callEach(
+                nodes.stream().map(TargetNode::connection).toList(), command);
+    }
+
+    private static Map<TargetNode, BitSet> slotsOfEach(TargetNodes primaries)
+            throws RetryLaterException, InterruptedException {
+        List<TargetNode> all = primaries.all();
+        List<Reply> replies = callEach(all, RespCommand.of("CLUSTER", "NODES"));
+        Map<TargetNode, BitSet> slots = new HashMap<>();
+        for (int i = 0; i < all.size(); i++) {
+            slots.put(all.get(i), slotsOf(all.get(i), replies.get(i)));
+        }
+        return slots;
+    }
+
+    private static BitSet slotsOf(TargetNode primary, Reply clusterNodes) throws RetryLaterException {
+        SlotView view = SlotView.of(clusterNodes, primary.address());
+        if (!view.isPrimary()) {
+            throw new RetryLaterException(primary.address() + " is not a primary of the target any more");
+        }
+        if (!view.isStable()) {
+            BitSet open = new BitSet();
+            Stream.of(view.migrating(), view.importing())
+                    .forEach(moves -> moves.keySet().forEach(open::set));
+            throw slotsMovingError(
+                    ". " + primary.address() + " has the open slots " + SlotRange.text(SlotRange.of(open))
+                            + ". If no resharding runs, close them with redis-cli --cluster fix " + primary.address());
+        }
+        return view.owned();
+    }
+
+    private static RetryLaterException slotsMovingError(String detail) {
+        return RetryLaterException.slotsMoving(
+                "slots of the target are moving, and all of its keys can be looked at only after that" + detail);
+    }
+}

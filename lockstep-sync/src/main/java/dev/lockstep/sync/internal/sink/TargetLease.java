@@ -1,0 +1,256 @@
+package dev.lockstep.sync.internal.sink;
+
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.topology.internal.InfoText;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A lease, stored as an expiring key in the target, that lets only one process at a time copy into it. Each named copy has its own, and so
+ * has each member (one of several processes that divide a copy's slots). Thread-safe.
+ *
+ * <p>After a crash, the successor takes over when the lease expires. A second key, the epoch, counts the acquisitions.
+ */
+public final class TargetLease {
+    /* A lease alone is not enough: a paused process does not know that its lease has ended, and its requests may still be in
+     * transit. The Fence keeps the target from executing them.
+     *
+     * The owner renews the lease while it runs. The lease is in slot 0 of the target, where a failover may lose the latest renewal
+     * or the latest owner. An owner whose lease was lost finds another name there, or a later epoch, and stops.
+     *
+     * If the epoch is gone too, the target was emptied. A former owner may then take the lease again; of two only one succeeds. But
+     * the deployment may also lead to another server than before, whose data must not be removed. So such a server must be empty,
+     * unless a copy that shared the target has come back first. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(TargetLease.class);
+    private static final String CLIENT_NAME_PREFIX = "lockstep-sync-";
+    private static final String MEMBER_LABEL = " (member ";
+    private static final String LEASE_MILLIS = Long.toString(LeaseRenewalDetector.LEASE_MILLIS);
+
+    private final String owner;
+    private final String instanceId;
+    private final CopyOptions options;
+    private final MetadataKeys metadataKeys;
+    private final CopyRegistry registry;
+    private final Membership membership;
+    private final String leaseKey;
+    private final String epochKey;
+    private volatile long epoch;
+    /** The run ids of the servers that the target had when the lease was last seen. */
+    private volatile Set<String> knownRunIds = Set.of();
+
+    /** Why this process lost the target; null if it has not. */
+    private volatile @Nullable String lostReason;
+
+    /** Each run of a copy in this process has an instance of its own. */
+    TargetLease(CopyRegistry registry, CopyOptions options) {
+        this.options = options;
+        this.registry = registry;
+        this.metadataKeys = registry.metadataKeys();
+        this.instanceId = Long.toHexString(new SecureRandom().nextLong());
+        this.membership = new Membership(options);
+        this.leaseKey = metadataKeys.leaseOwnerKey(options.member);
+        this.epochKey = metadataKeys.leaseEpochKey(options.member);
+        Member member = Objects.requireNonNullElse(options.assigningMember, options.member);
+        this.owner = "process " + ProcessHandle.current().pid() + " on " + host()
+                + (member.isOnly() ? " (run " : MEMBER_LABEL + member + ", run ") + instanceId + ")";
+    }
+
+    private static String host() {
+        try {
+            return InetAddress.getLocalHost().getHostName();
+        } catch (UnknownHostException e) {
+            return "unknown host";
+        }
+    }
+
+    /** This process, as the lease names it. */
+    public String owner() {
+        return owner;
+    }
+
+    public CopyRegistry registry() {
+        return registry;
+    }
+
+    public Membership membership() {
+        return membership;
+    }
+
+    Member member() {
+        return options.member;
+    }
+
+    /** The prefix of the client names of the connections that write. */
+    String connectionNamePrefix() {
+        return CLIENT_NAME_PREFIX + (metadataKeys.isNamed() ? metadataKeys.name() + ":" : "")
+                + membership.connectionLabel() + epoch + "-" + instanceId;
+    }
+
+    boolean isOfThisCopy(String connectionName) {
+        return metadataKeys.isNamed()
+                ? connectionName.startsWith(CLIENT_NAME_PREFIX + metadataKeys.name() + ":")
+                : connectionName.startsWith(CLIENT_NAME_PREFIX) && !connectionName.contains(":");
+    }
+
+    /**
+     * Takes the lease. Waits for the end of a lease that is not being renewed.
+     *
+     * @throws OperatorNeededException if another live process is the owner; the message names it
+     */
+    void acquire(ServerConnection node) throws RetryLaterException, InterruptedException {
+        LeaseRenewalDetector renewalDetector = new LeaseRenewalDetector();
+        while (!(node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS) instanceof Reply.Status)) {
+            pollOwner(node, renewalDetector);
+        }
+        epoch = node.call("INCR", epochKey).number(0);
+        confirmMembership(node, false);
+    }
+
+    /** As {@link #acquire}, but takes no lease, and so works on a full server. */
+    public void awaitNoOwner(ServerConnection node) throws RetryLaterException, InterruptedException {
+        LeaseRenewalDetector renewalDetector = new LeaseRenewalDetector();
+        while (node.call("GET", leaseKey).bytes() != null) {
+            pollOwner(node, renewalDetector);
+        }
+    }
+
+    private void pollOwner(ServerConnection node, LeaseRenewalDetector renewalDetector)
+            throws RetryLaterException, InterruptedException {
+        String holder = node.call("GET", leaseKey).string();
+        boolean isRenewed =
+                renewalDetector.isRenewed(node.call("PTTL", leaseKey).number(0));
+        // A member holds the lease of the whole copy only to assign the slots, and then releases it.
+        boolean isAssigningSlots = options.assigningMember != null && holder != null && holder.contains(MEMBER_LABEL);
+        if (isRenewed && !isAssigningSlots) {
+            throw new OperatorNeededException("Another process copies to this target"
+                    + (metadataKeys.isNamed() ? " under the name '" + metadataKeys.name() + "'" : "")
+                    + (options.member.isOnly() ? "" : " as member " + options.member) + ": " + holder
+                    + ". Stop that one first"
+                    + (options.member.isOnly() ? "" : ", or give this one another number"));
+        }
+        if (isRenewed) {
+            LOG.info("Waiting for the {}, which prepares the target for all members", holder);
+        }
+        Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
+    }
+
+    private void confirmMembership(ServerConnection node, boolean leaseWasGone)
+            throws RetryLaterException, InterruptedException {
+        String rejection = membership.rejectionReason(node, leaseWasGone);
+        if (rejection != null) {
+            lostReason = rejection;
+            throwIfLost();
+        }
+    }
+
+    /**
+     * Renews the lease. Call it every second or two.
+     *
+     * @param targetRunIds the run ids of the target's servers, to which a failover or a resharding may move the lease
+     */
+    void renewAndTrackServers(ServerConnection node, Set<String> targetRunIds)
+            throws RetryLaterException, InterruptedException {
+        String serverRunId = runId(node); // read first, so that the renewal confirms that this server is the target
+        renew(node);
+        // An address may resolve to an unrelated server while this connection still reaches the target.
+        knownRunIds = targetRunIds.contains(serverRunId) ? targetRunIds : Set.of(serverRunId);
+    }
+
+    void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String holder = node.call("GET", leaseKey).string();
+        if (holder == null && canReacquire(node)) {
+            // before any other key, so that another copy into this target recognises the server
+            registry.restoreEntry(node, true);
+            confirmMembership(node, true);
+            node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
+            holder = node.call("GET", leaseKey).string();
+            if (owner.equals(holder)) {
+                node.call("SET", epochKey, Long.toString(epoch), "NX");
+            }
+        }
+        if (!owner.equals(holder)) {
+            lostReason = "This process no longer copies to the target: " + (holder == null ? "a later one" : holder)
+                    + " does, since this one stood still, or was cut off, for longer than its lease";
+            throwIfLost();
+        }
+        node.call("PEXPIRE", leaseKey, LEASE_MILLIS);
+        confirmMembership(node, false);
+        registry.restoreEntry(node, false);
+    }
+
+    /**
+     * Whether this process may acquire a missing lease again: it expired without a new owner, or the target was emptied.
+     *
+     * @throws OperatorNeededException if this is another server, with data of its own, or a cut-over has ended the copy
+     */
+    private boolean canReacquire(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String storedEpoch = node.call("GET", epochKey).string();
+        if (storedEpoch != null) {
+            return storedEpoch.equals(Long.toString(epoch));
+        }
+        String cutOverRejection = CutOverMark.rejectionReason(CutOverMark.read(node), options);
+        if (cutOverRejection != null) { // a later process cut over while this one was frozen
+            lostReason = cutOverRejection;
+            throwIfLost();
+        }
+        boolean empty = node.keyspace().isEmpty();
+        String serverRunId = runId(node);
+        if (!empty
+                && !knownRunIds.contains(serverRunId)
+                && !registry.listsKnownCopy(node)
+                && !membership.isAssignmentStored(node)) {
+            lostReason = node + " does not know of this copy, and holds other data; expected the server that was copied"
+                    + " to so far. If it is to be overwritten, start again";
+            throwIfLost();
+        }
+        knownRunIds = Set.of(
+                serverRunId); // before the first write, which another thread of this process would take for other data
+        return true;
+    }
+
+    private static String runId(ServerConnection node) throws RetryLaterException, InterruptedException {
+        InfoText info = node.call("INFO", "server").info();
+        return Objects.requireNonNullElse(info.field("run_id"), "unknown");
+    }
+
+    /** @throws OperatorNeededException if another process is the owner, or the target is another server now */
+    public void throwIfLost() {
+        String reason = lostReason;
+        if (reason != null) {
+            throw new OperatorNeededException(reason);
+        }
+    }
+
+    /** The commands that restore the lease and the epoch, for the transaction that flushes the target. */
+    public List<RespCommand> restoreCommands() {
+        return List.of(
+                RespCommand.of("SET", leaseKey, owner, "PX", LEASE_MILLIS),
+                RespCommand.of("SET", epochKey, Long.toString(epoch)));
+    }
+
+    /** Deletes the lease, so that a successor need not wait. A first owner that has begun no copy leaves no key behind. */
+    void release(ServerConnection node) throws RetryLaterException, InterruptedException {
+        if (owner.equals(node.call("GET", leaseKey).string())) {
+            boolean unused = epoch == 1
+                    && options.member.isOnly()
+                    && node.call("HGET", metadataKeys.recordsKey(), CopyRecord.SELECTION_FIELD)
+                                    .bytes()
+                            == null;
+            node.call(unused ? RespCommand.of("DEL", leaseKey, epochKey) : RespCommand.of("DEL", leaseKey));
+        }
+    }
+}

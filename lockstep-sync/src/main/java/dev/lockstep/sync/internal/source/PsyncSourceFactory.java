@@ -1,0 +1,106 @@
+package dev.lockstep.sync.internal.source;
+
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.server.PsyncName;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Creates the PSYNC client of each source shard, which writes the shard's replication data to a spool on disk. Thread-safe. */
+public final class PsyncSourceFactory {
+
+    private final ServerAccess source;
+    private final SourceSettings settings;
+
+    /** Shared by all shards, so that their socket reads are paced together. */
+    private final ServerLinkOpener opener;
+
+    public PsyncSourceFactory(ServerAccess source, PsyncName psync, LongSupplier wallClockMillis) {
+        this.source = source;
+        this.opener = source.opener();
+        this.settings = SourceSettings.of(
+                "lockstep-sync", source.deployment().mode() == Deployment.Mode.SENTINEL, wallClockMillis, psync);
+    }
+
+    public PsyncSource create(String shard, Spool spool, SourceListener listener) {
+        return new PsyncSource(opener, source.nextLoop(), nodesOf(shard), spool, settings, listener);
+    }
+
+    private PsyncSource.NodeSelector nodesOf(String name) {
+        return new PsyncSource.NodeSelector() {
+            private final Set<NodeAddress> avoided = new HashSet<>();
+
+            @Override
+            public @Nullable NodeAddress get() {
+                Shard shard = source.shard(name);
+                return shard == null
+                        ? null
+                        : settings.psyncName()
+                                .nodeToReplicate(withoutReplicas(shard, avoided))
+                                .orElseThrow(() ->
+                                        new OperatorNeededException(ShardNodes.whyNoneToReplicate(List.of(shard))));
+            }
+
+            @Override
+            public boolean isReachable(NodeAddress node) {
+                return source.shards().stream()
+                        .flatMap(shard -> shard.nodes())
+                        .noneMatch(known -> known.address().equals(node) && !known.reachable());
+            }
+
+            @Override
+            public boolean hasLeft(NodeAddress node) {
+                Shard shard = source.shard(name);
+                return shard != null && isDetached(shard, node);
+            }
+
+            @Override
+            public @Nullable Node primary() {
+                Shard shard = source.shard(name);
+                return shard == null ? null : shard.primary();
+            }
+
+            @Override
+            public void avoid(NodeAddress node) {
+                // If a renamed PSYNC is configured only for this node, the primary may refuse it permanently.
+                if (!settings.psyncName().isUnknownAtPrimary(node, primary())) {
+                    avoided.add(node);
+                }
+            }
+
+            @Override
+            public void clearAvoided() {
+                avoided.clear();
+            }
+        };
+    }
+
+    private static Shard withoutReplicas(Shard shard, Set<NodeAddress> avoided) {
+        List<Node> others = shard.replicas().stream()
+                .filter(replica -> !avoided.contains(replica.address()))
+                .toList();
+        return new Shard(shard.name(), shard.slots(), shard.epoch(), shard.primary(), others);
+    }
+
+    private static boolean isDetached(Shard shard, NodeAddress node) {
+        Node primary = shard.primary();
+        return primary != null
+                && primary.reachable()
+                && !primary.address().equals(node)
+                && shard.replicas().stream()
+                        .filter(replica -> replica.address().equals(node))
+                        .map(Node::info)
+                        .allMatch(info -> info != null && info.role() == Role.PRIMARY);
+    }
+}

@@ -1,0 +1,102 @@
+package dev.lockstep.sync.verify;
+
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.verify.PairedReader.Both;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/** The result of comparing a set of changed keys once: which differ, and which are so large that they dominate the time. Thread-safe. */
+final class ComparisonRound {
+
+    private static final long LARGE_BYTES = 1 << 20;
+    /** A key takes about as long as so many bytes of a value. */
+    private static final long KEY_COST_BYTES = 1 << 10;
+
+    private static final int MAX_REPORTED_KEYS = 3;
+
+    private record LargeKey(DatabaseKey key, String type, ContentSize size) {
+        @Override
+        public String toString() {
+            return String.format(
+                    Locale.ROOT,
+                    "%s, a %s of %,d %s",
+                    key,
+                    type.equals("zset") ? "sorted set" : type,
+                    size.elements(),
+                    type.equals("string") ? "bytes" : "elements");
+        }
+    }
+
+    private final int keyCount;
+    private final Map<Integer, List<byte[]>> unequal = new TreeMap<>();
+    private final List<LargeKey> large = new ArrayList<>();
+    private final Map<DatabaseKey, Expiry> lateExpiries = new HashMap<>();
+    private int readCount;
+    private long smallKeyBytes;
+
+    /** @param keyCount how many keys the round reads */
+    ComparisonRound(int keyCount) {
+        this.keyCount = keyCount;
+    }
+
+    /** Takes the source's database and name. */
+    synchronized void add(int database, byte[] key, Both<KeyState> states) {
+        readCount++;
+        if (KeyState.mayDiffer(states.source(), states.target())) {
+            unequal.computeIfAbsent(database, any -> new ArrayList<>()).add(key);
+        }
+        if (KeyState.onlyExpiresLate(states.source(), states.target())) {
+            lateExpiries.put(DatabaseKey.of(database, key), states.source().expiry());
+        }
+        ContentSize size = states.source().size();
+        if (size.bytes() >= LARGE_BYTES && !size.guessed()) {
+            large.add(
+                    new LargeKey(DatabaseKey.of(database, key), states.source().type(), size));
+        } else {
+            smallKeyBytes += KEY_COST_BYTES + (size.guessed() ? 0 : size.bytes());
+        }
+    }
+
+    int keyCount() {
+        return keyCount;
+    }
+
+    synchronized int remaining() {
+        return keyCount - readCount;
+    }
+
+    /** The keys that differed, by database. Call it when the round has ended. */
+    synchronized Map<Integer, List<byte[]>> unequal() {
+        return unequal;
+    }
+
+    /** Those that only expire late in the target, with the source's time. */
+    synchronized Map<DatabaseKey, Expiry> lateExpiries() {
+        return lateExpiries;
+    }
+
+    synchronized List<DatabaseKey> largeKeys() {
+        return large.stream().map(LargeKey::key).toList();
+    }
+
+    /** Whether the large keys took longer than all others together. */
+    synchronized boolean isMostlyLargeKeys() {
+        return large.stream().mapToLong(key -> key.size().bytes()).sum() > smallKeyBytes;
+    }
+
+    /** The largest keys, as text for the user; empty if none is large. */
+    synchronized String describeLargest() {
+        return large.stream()
+                        .sorted(Comparator.comparingLong(key -> -key.size().bytes()))
+                        .limit(MAX_REPORTED_KEYS)
+                        .map(LargeKey::toString)
+                        .collect(Collectors.joining("; "))
+                + (large.size() > MAX_REPORTED_KEYS ? "; and " + (large.size() - MAX_REPORTED_KEYS) + " more" : "");
+    }
+}

@@ -1,0 +1,97 @@
+package dev.lockstep.sync.verify;
+
+import dev.lockstep.sync.internal.server.RoundTripTime;
+import java.time.Duration;
+
+/**
+ * Decides when the comparison before a cut-over has few enough changed keys left to pause the source's writes, from the duration of its
+ * rounds. Not thread-safe.
+ */
+final class ConvergencePolicy {
+    /* A round compares the keys that changed during the round before. So the rounds get shorter as long as keys are compared faster
+     * than they change, and the pause is one more round. Round trips and keys that change all the time set a floor. */
+
+    /** The longest round, without network latency, after which the writes may still be paused. */
+    private static final Duration MAX_ROUND = Duration.ofSeconds(2);
+
+    private static final Duration SHORT_ROUND = Duration.ofMillis(10);
+
+    /** What any round with a key takes: the target's changes and databases, and the key's type, size and value. */
+    private static final int MIN_ROUND_TRIPS = 5;
+
+    /** What a round may take. A large set that grows during its scan is scanned up to three times. */
+    private static final int MAX_ROUND_TRIPS = 32;
+
+    private static final int MAX_ROUNDS_WITHOUT_PROGRESS = 5;
+
+    enum Next {
+        ANOTHER_ROUND,
+        PAUSE,
+        GIVE_UP
+    }
+
+    private Duration maxRound = MAX_ROUND;
+    private long shortestRoundNanos = Long.MAX_VALUE;
+    private int roundsWithoutProgress;
+
+    /**
+     * @param roundTripTime of the farther side, as it is known by now
+     * @param mostlyLargeKeys whether those took most of the round. Reading them again would only burden the servers.
+     */
+    Next afterRound(long roundNanos, RoundTripTime roundTripTime, boolean mostlyLargeKeys) {
+        maxRound = MAX_ROUND.plusMillis(MAX_ROUND_TRIPS * roundTripTime.millis());
+        Duration shortEnough = SHORT_ROUND.plusMillis(MIN_ROUND_TRIPS * roundTripTime.millis());
+        boolean progress = roundNanos < shortestRoundNanos - shortestRoundNanos / 10;
+        roundsWithoutProgress = progress ? 0 : roundsWithoutProgress + 1;
+        shortestRoundNanos = Math.min(shortestRoundNanos, roundNanos);
+        if (roundNanos <= (mostlyLargeKeys ? maxRound : shortEnough).toNanos()) {
+            return Next.PAUSE;
+        }
+        if (roundsWithoutProgress < MAX_ROUNDS_WITHOUT_PROGRESS) {
+            return Next.ANOTHER_ROUND;
+        }
+        if (roundNanos <= maxRound.toNanos()) {
+            return Next.PAUSE;
+        }
+        // One slow round among short ones is no reason to give up.
+        return shortestRoundNanos <= maxRound.toNanos() && roundsWithoutProgress < 2 * MAX_ROUNDS_WITHOUT_PROGRESS
+                ? Next.ANOTHER_ROUND
+                : Next.GIVE_UP;
+    }
+
+    /**
+     * Why it has given up after this round, and what helps.
+     *
+     * @param overflowed whether more keys were waiting than fit into memory
+     */
+    String failureMessage(ComparisonRound last, Duration took, boolean overflowed) {
+        String summary = "Keys change faster than they can be compared: the last " + last.keyCount() + " took "
+                + took.toMillis() + " ms" + (overflowed ? ", and more were waiting than fit into memory" : "")
+                + "; expected at most " + maxRound.toMillis() + " ms. ";
+        String advice;
+        if (overflowed) {
+            advice = "Give Java a larger heap (-Xmx), try again when the application changes fewer keys";
+        } else if (last.isMostlyLargeKeys()) {
+            advice = "Stop the writes to these keys during the cut-over, make them smaller";
+        } else {
+            advice = "Try again when the application changes fewer keys";
+        }
+        return summary + describeLargeKeys(last) + "No write was paused, and the copy is unchanged. " + advice
+                + ", or add --compare-paused to compare everything while writes are paused";
+    }
+
+    /** What to tell a user who stops the writes, and waits for the last round, if it would have given up after this one. */
+    static String warning(ComparisonRound last, Duration took) {
+        return "Comparing the last " + last.keyCount() + " changed keys took " + took.toMillis() + " ms. "
+                + describeLargeKeys(last) + "Expect to wait about as long after the writes have stopped.";
+    }
+
+    private static String describeLargeKeys(ComparisonRound round) {
+        return round.describeLargest().isEmpty()
+                ? ""
+                : (round.isMostlyLargeKeys() ? "Most" : "Some")
+                        + " of the time went to large keys, which are read whole after each change: "
+                        + round.describeLargest()
+                        + ". ";
+    }
+}

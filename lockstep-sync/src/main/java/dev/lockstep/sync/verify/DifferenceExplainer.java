@@ -1,0 +1,165 @@
+package dev.lockstep.sync.verify;
+
+import dev.lockstep.sync.internal.key.HashKey;
+import dev.lockstep.sync.verify.Difference.Finding;
+import dev.lockstep.sync.verify.Difference.Kind;
+import dev.lockstep.sync.verify.PairedReader.Both;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.StringJoiner;
+
+/** Describes how a key differs, without showing a value. It reads both sides once more, and a large value twice. */
+final class DifferenceExplainer {
+    /* A value with more elements than fit into memory is read twice. The first reading sums its elements by buckets. The second
+     * compares the elements of the differing buckets one by one. */
+
+    private static final Map<String, String> ELEMENTS =
+            Map.of("set", "member", "hash", "field", "zset", "member", "stream", "entry");
+
+    private final PairedReader sides;
+
+    DifferenceExplainer(PairedReader sides) {
+        this.sides = sides;
+    }
+
+    /** The findings from the suspect's last states, and from reading its value again. */
+    List<Finding> explain(Suspect suspect) throws InterruptedException {
+        KeyState source = suspect.states().source();
+        KeyState target = suspect.states().target();
+        List<Finding> findings = new ArrayList<>();
+        boolean contentDiffers = false;
+        for (Kind kind : suspect.kinds()) {
+            switch (kind) {
+                case MISSING -> findings.add(new Finding(kind, "missing in the target"));
+                case EXTRA -> findings.add(new Finding(kind, "only in the target"));
+                case TYPE ->
+                    findings.add(new Finding(kind, "type " + source.type() + ", in the target " + target.type()));
+                case EXPIRY ->
+                    findings.add(
+                            new Finding(kind, "expires " + source.expiry() + ", in the target " + target.expiry()));
+                default -> contentDiffers = true;
+            }
+        }
+        if (contentDiffers) {
+            findings.addAll(explainContent(suspect, source.type()));
+        }
+        return findings;
+    }
+
+    private List<Finding> explainContent(Suspect suspect, String type) throws InterruptedException {
+        BitSet buckets = Buckets.all();
+        if (elementCount(suspect.states().source())
+                        + elementCount(suspect.states().target())
+                > ElementSample.MAX_ELEMENTS) {
+            Both<KeyReadState<Buckets>> rough = sides.read(suspect.key(), Buckets::new);
+            buckets = rough.source().elements().differing(rough.target().elements());
+        }
+        BitSet wanted = buckets;
+        HashKey[] hashKey = new HashKey[1];
+        Both<KeyReadState<ElementSample>> read = sides.read(suspect.key(), key -> {
+            hashKey[0] = key;
+            return new ElementSample(wanted);
+        });
+        Both<ElementSample> samples =
+                new Both<>(read.source().elements(), read.target().elements());
+        Both<Long> lengths =
+                new Both<>(read.source().elementsRead(), read.target().elementsRead());
+        List<Finding> findings = new ArrayList<>();
+        for (Part part : Part.values()) {
+            if (suspect.kinds().contains(part.kind) && part != Part.COUNTED && part != Part.OWNER) {
+                findings.add(new Finding(part.kind, describePart(part, type, lengths, samples, hashKey[0])));
+            }
+        }
+        return findings;
+    }
+
+    private static long elementCount(KeyState state) {
+        long count = 0;
+        for (Part part : Part.values()) {
+            count += state.content().count(part);
+        }
+        return count;
+    }
+
+    private static String describePart(
+            Part part, String type, Both<Long> lengths, Both<ElementSample> samples, HashKey hashKey) {
+        ElementSample.Comparison comparison = ElementSample.compare(samples.source(), samples.target(), part);
+        boolean isTruncated = samples.source().isFull() || samples.target().isFull();
+        return switch (part) {
+            case VALUE -> "value: " + describeValue(type, lengths, comparison, isTruncated);
+            case FIELD_EXPIRY -> "expiry of fields: " + describeCounts("field", comparison, isTruncated);
+            case STREAM -> "stream: " + describeStreamHeader(samples, hashKey);
+            case GROUP -> "groups: " + describeCounts("group", comparison, isTruncated);
+            case READ_COUNT, COUNTED -> "entries read: " + describeCounts("group", comparison, isTruncated);
+            case CONSUMER -> "consumers: " + describeCounts("consumer", comparison, isTruncated);
+            case PENDING, OWNER -> "pending: " + describeCounts("entry", comparison, isTruncated);
+        };
+    }
+
+    private static String describeValue(
+            String type, Both<Long> lengths, ElementSample.Comparison comparison, boolean isTruncated) {
+        String length = lengths.source().equals(lengths.target())
+                ? "length " + lengths.source()
+                : "length " + lengths.source() + " against " + lengths.target();
+        return switch (type) {
+            case "string" -> length + (lengths.source().equals(lengths.target()) ? ", other bytes" : "");
+            case "list" ->
+                length
+                        + (comparison.firstPosition() == Long.MAX_VALUE
+                                ? ""
+                                : ", the first that differs is element " + comparison.firstPosition());
+            case "set", "hash", "zset", "stream" ->
+                describeCounts(ELEMENTS.getOrDefault(type, "element"), comparison, isTruncated);
+            default -> "the serialised forms of type " + type + " differ, which may mean nothing";
+        };
+    }
+
+    private static String describeCounts(String noun, ElementSample.Comparison comparison, boolean isTruncated) {
+        StringJoiner text = new StringJoiner(", ");
+        appendCount(text, comparison.changed(), noun, "differs", "differ");
+        appendCount(text, comparison.missing(), noun, "is missing in the target", "are missing in the target");
+        appendCount(text, comparison.extra(), noun, "is only in the target", "are only in the target");
+        if (text.length() == 0) {
+            return "they differed, and do so no more";
+        }
+        return (isTruncated ? "at least " : "") + text;
+    }
+
+    private static void appendCount(
+            StringJoiner text, long count, String noun, String singularVerb, String pluralVerb) {
+        if (count == 1) {
+            text.add("1 " + noun + " " + singularVerb);
+        } else if (count > 1) {
+            String plural = noun.equals("entry") ? "entries" : noun + "s";
+            text.add(String.format(Locale.ROOT, "%,d %s %s", count, plural, pluralVerb));
+        }
+    }
+
+    private static String describeStreamHeader(Both<ElementSample> samples, HashKey hashKey) {
+        StringJoiner differing = new StringJoiner(", ");
+        for (String field : StreamContentReader.HEADER_FIELDS) {
+            ElementSample.Name name = nameOf(field, hashKey);
+            ElementSample.Body atSource = samples.source().of(Part.STREAM).get(name);
+            ElementSample.Body atTarget = samples.target().of(Part.STREAM).get(name);
+            if (!Objects.equals(atSource, atTarget)) {
+                differing.add(field);
+            }
+        }
+        return differing.length() == 0 ? "it differed, and does so no more" : "another " + differing;
+    }
+
+    /** The hash of an element's name, as {@link ElementHasher} computes it. */
+    private static ElementSample.Name nameOf(String text, HashKey hashKey) {
+        ElementSample.Name[] name = new ElementSample.Name[1];
+        new ElementHasher(hashKey, (part, high, low, bodyHigh, bodyLow) -> name[0] = new ElementSample.Name(high, low))
+                .name(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)))
+                .end(Part.STREAM);
+        return name[0];
+    }
+}

@@ -1,0 +1,220 @@
+package dev.lockstep.sync.verify;
+
+import dev.lockstep.sync.internal.key.HashKey;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of reading one key at the source or the target, for a comparison. It yields the commands round by round: type and expiry, then
+ * size, then the value. Not thread-safe.
+ *
+ * @param <E> receives the hashed elements of the value
+ */
+final class KeyReadState<E extends ElementSink> {
+
+    private static final Map<String, String> LENGTH_COMMAND_BY_TYPE =
+            Map.of("list", "LLEN", "set", "SCARD", "hash", "HLEN", "zset", "ZCARD", "stream", "XLEN");
+
+    /** If a scan may have returned duplicates, the value is scanned again, once for each partition of this size. */
+    private static final int ELEMENTS_PER_PARTITION = 200_000;
+
+    private final byte[] key;
+    private final HashKey hashKey;
+    private final Function<HashKey, E> sinks;
+    private final boolean withValue;
+
+    private @Nullable String type;
+    /** The reply to PTTL or PEXPIRETIME: -1 for no expiry, -2 for no key. */
+    private long expiryReplyMillis;
+
+    private boolean relative;
+    private Expiry expires = Expiry.NEVER;
+    private long readAtMillis;
+
+    private boolean sized;
+    private long length;
+    private long bytes;
+    private @Nullable ContentReader content;
+    private E elements;
+    private int partition;
+    private int partitionCount;
+    private boolean unreadable;
+
+    private KeyReadState(byte[] key, HashKey hashKey, Function<HashKey, E> sinks, boolean withValue) {
+        this.key = key;
+        this.hashKey = hashKey;
+        this.sinks = sinks;
+        this.withValue = withValue;
+        this.elements = sinks.apply(hashKey);
+    }
+
+    /** @param sinks makes what takes the elements; asked again when they have to be read again */
+    static <E extends ElementSink> KeyReadState<E> of(byte[] key, HashKey hashKey, Function<HashKey, E> sinks) {
+        return new KeyReadState<>(key, hashKey, sinks, true);
+    }
+
+    /** Reads only whether there is such a key. */
+    static KeyReadState<ElementSink> ofPresence(byte[] key, HashKey hashKey) {
+        return new KeyReadState<>(key, hashKey, unused -> ElementSink.NONE, false);
+    }
+
+    /** A new reading of the same key. */
+    KeyReadState<E> fresh() {
+        return new KeyReadState<>(key, hashKey, sinks, withValue);
+    }
+
+    byte[] key() {
+        return key;
+    }
+
+    /** The next commands, once the previous ones are answered; empty when everything was read. */
+    List<ReadCommand> nextCommands(ServerTraits traits, ReadBudget budget) {
+        if (type == null) {
+            relative = !traits.absoluteExpiry();
+            ReadCommand ofType = ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key);
+            return withValue
+                    ? List.of(
+                            ofType,
+                            ReadCommand.of(
+                                    onInteger(reply -> expiryReplyMillis = reply),
+                                    relative ? "PTTL" : "PEXPIRETIME",
+                                    key))
+                    : List.of(ofType);
+        }
+        if (!withValue || isAbsent() || unreadable) {
+            return List.of();
+        }
+        if (!sized) {
+            sized = true;
+            if (!type.equals("string")) {
+                return sizeCommands(type);
+            }
+        }
+        if (content == null) {
+            content = newContentReader(type, traits, elements);
+            if (unreadable) {
+                return List.of();
+            }
+        }
+        List<ReadCommand> commands = content.nextCommands(budget);
+        if (!commands.isEmpty()) {
+            return commands;
+        }
+        if (partitionCount == 0 && content.mayHaveDuplicates()) {
+            partitionCount = (int) Math.min(Integer.MAX_VALUE, 1 + length / ELEMENTS_PER_PARTITION);
+            elements = sinks.apply(hashKey);
+            return readNextPartition(traits, budget);
+        }
+        if (partition + 1 < partitionCount) {
+            partition++;
+            return readNextPartition(traits, budget);
+        }
+        return List.of();
+    }
+
+    private List<ReadCommand> readNextPartition(ServerTraits traits, ReadBudget budget) {
+        content = newContentReader(
+                String.valueOf(type), traits, new DeduplicatingSink(elements, partition, partitionCount));
+        return content.nextCommands(budget);
+    }
+
+    private List<ReadCommand> sizeCommands(String typeName) {
+        length = 1;
+        bytes = 0;
+        List<ReadCommand> commands = new ArrayList<>();
+        String command = LENGTH_COMMAND_BY_TYPE.get(typeName);
+        if (command != null) {
+            commands.add(ReadCommand.of(onInteger(reply -> length = reply), command, key));
+        }
+        commands.add(ReadCommand.ifAllowed(onInteger(reply -> bytes = reply), "MEMORY", "USAGE", key));
+        return commands;
+    }
+
+    private ContentReader newContentReader(String typeName, ServerTraits traits, ElementSink sink) {
+        ContentSize size = ContentSize.of(length, bytes);
+        ElementHasher hasher = new ElementHasher(hashKey, sink);
+        return switch (typeName) {
+            case "string" -> new StringContentReader(key, hasher);
+            case "list" -> new OrderedContentReader(key, false, size, hasher);
+            case "set" -> new UnorderedContentReader(key, false, false, size, hasher);
+            case "hash" -> new UnorderedContentReader(key, true, traits.fieldExpiry(), size, hasher);
+            case "zset" -> new OrderedContentReader(key, true, size, hasher);
+            case "stream" -> new StreamContentReader(key, traits, size, hasher);
+            default -> {
+                unreadable = size.bytes() > OpaqueContentReader.MAX_BYTES;
+                yield new OpaqueContentReader(key, size, hasher);
+            }
+        };
+    }
+
+    private static StreamedReply.ReplyHandler onInteger(LongConsumer consumer) {
+        return new StreamedReply.ReplyHandler() {
+            @Override
+            public void onText(@Nullable ByteBuffer text, int depth, int index) {
+                consumer.accept(0); // a null: there is no such key any more
+            }
+
+            @Override
+            public void onNumber(long number, int depth, int index) {
+                consumer.accept(number);
+            }
+        };
+    }
+
+    /** Whether the server's clock must be read before and after the next commands. */
+    boolean needsServerTime() {
+        return withValue && type == null;
+    }
+
+    /** What the server's clock said in milliseconds, before and after it was asked for the expiry. */
+    void setServerTime(long beforeMillis, long afterMillis) {
+        readAtMillis = beforeMillis;
+        expires =
+                relative ? Expiry.fromTtl(expiryReplyMillis, beforeMillis, afterMillis) : Expiry.at(expiryReplyMillis);
+    }
+
+    ContentSize size() {
+        return content == null ? ContentSize.NONE : content.size();
+    }
+
+    /** How many elements were read; bytes for a string. */
+    long elementsRead() {
+        return content == null ? 0 : content.elementsRead;
+    }
+
+    E elements() {
+        return elements;
+    }
+
+    boolean isAbsent() {
+        return KeyState.NONE.equals(type) || expiryReplyMillis == -2;
+    }
+
+    String type() {
+        return isAbsent() ? KeyState.NONE : String.valueOf(type);
+    }
+
+    Expiry expiry() {
+        return isAbsent() ? Expiry.NEVER : expires;
+    }
+
+    long readAtMillis() {
+        return readAtMillis;
+    }
+
+    /** False if the key kept changing its type or its node, or is too large to compare. */
+    boolean isComplete() {
+        return type != null && !unreadable;
+    }
+
+    /** Marks the key as absent, because this side lacks its database. */
+    void markAbsent() {
+        type = KeyState.NONE;
+        readAtMillis = Long.MIN_VALUE;
+    }
+}

@@ -1,0 +1,36 @@
+package dev.lockstep.sync.verify;
+
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Reads and hashes the DUMP of a value of an unknown type. Equal dumps prove equal values; different dumps prove nothing. */
+final class OpaqueContentReader extends ContentReader {
+
+    /** The largest value that is read. */
+    static final long MAX_BYTES = 64 << 20;
+
+    /** The version and the checksum at the end of a serialised form. */
+    private static final int FOOTER_BYTES = 10;
+
+    OpaqueContentReader(byte[] key, ContentSize size, ElementHasher hasher) {
+        super(key, size, hasher);
+    }
+
+    @Override
+    List<ReadCommand> nextCommands(ReadBudget budget) {
+        if (elementsRead > 0) {
+            return List.of();
+        }
+        elementsRead = 1;
+        return List.of(ReadCommand.of(this::onPayload, "DUMP", key).expecting(size().bytes()));
+    }
+
+    private void onPayload(@Nullable ByteBuffer bytes, int depth, int index) {
+        if (bytes != null && bytes.remaining() > FOOTER_BYTES) {
+            ByteBuffer payload = bytes.duplicate();
+            payload.limit(payload.limit() - FOOTER_BYTES);
+            hasher.position(0).body(payload).end(Part.VALUE);
+        }
+    }
+}

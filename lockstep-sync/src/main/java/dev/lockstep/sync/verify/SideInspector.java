@@ -1,0 +1,240 @@
+package dev.lockstep.sync.verify;
+
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.server.CommandStats;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.KeySlot;
+import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.topology.internal.NodeLine;
+import io.lettuce.core.RedisException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Queries the primaries of the source or the target of a comparison for metadata: key counts, command statistics, slots and function
+ * libraries.
+ */
+final class SideInspector {
+
+    private final Side side;
+
+    SideInspector(Side side) {
+        this.side = side;
+    }
+
+    /** How many keys each database has, those that are expired and not removed yet included. */
+    Map<Integer, Long> keysByDatabase() throws InterruptedException {
+        Map<Integer, Long> keys = new TreeMap<>();
+        for (String text : queryAll("INFO", "keyspace")) {
+            Keyspace.of(new InfoText(text)).forEach(line -> keys.merge(line.database(), line.keys(), Long::sum));
+        }
+        return keys;
+    }
+
+    /** How often the primaries have run each of these commands, whose names are in lower case. */
+    Map<String, Long> callCounts(Set<String> commands) throws InterruptedException {
+        Map<String, Long> calls = new TreeMap<>();
+        for (String text : queryAll("INFO", "commandstats")) {
+            CommandStats.calls(text).forEach((name, count) -> calls.merge(name, count, Long::sum));
+        }
+        calls.keySet().retainAll(commands);
+        return calls;
+    }
+
+    Set<String> runIds() throws InterruptedException {
+        Set<String> ids = new HashSet<>();
+        for (String shard : side.shards()) {
+            ids.add(query(shard, List::of).runId());
+        }
+        ids.remove("");
+        return ids;
+    }
+
+    /** Finds out whether a Redis Cluster has a database of this number: some of Valkey 9 have several. */
+    void probeDatabase(int database) throws InterruptedException {
+        if (side.hasDatabase(database) || side.shards().isEmpty()) {
+            return;
+        }
+        ReadCommand[] select = new ReadCommand[1];
+        query(side.shards().get(0), () -> {
+            select[0] = ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", database);
+            return List.of(select[0], ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", 0));
+        });
+        if (select[0].refusal() == null) {
+            side.addDatabase(database);
+        }
+    }
+
+    /** Whether every server counts what is added to and read from streams. */
+    boolean haveStreamCounters() throws InterruptedException {
+        boolean all = true;
+        for (String shard : side.shards()) {
+            all &= query(shard, List::of).traits().streamCounters();
+        }
+        return all;
+    }
+
+    /** The slots that are migrating or importing. */
+    BitSet movingSlots() throws InterruptedException {
+        BitSet moving = new BitSet(KeySlot.COUNT);
+        if (side.isCluster()) {
+            for (String nodes : queryAll("CLUSTER", "NODES")) {
+                moving.or(NodeLine.movingSlots(nodes));
+            }
+        }
+        return moving;
+    }
+
+    /** The shards that report owning or importing some of these slots, since the topology may lag. All shards for all slots. */
+    List<String> shardsWith(BitSet slots) throws InterruptedException {
+        if (!side.isCluster() || slots.cardinality() == KeySlot.COUNT) {
+            return side.shards();
+        }
+        return queryAll(any -> true, Text::new, "CLUSTER", "NODES").entrySet().stream()
+                .filter(shard ->
+                        SlotView.parse(shard.getValue().text).ownedOrImporting().intersects(slots))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    /** The libraries of functions of each shard, by name: engine and code. */
+    Map<String, Map<String, String>> functions() throws InterruptedException {
+        Map<String, Map<String, String>> functions = new TreeMap<>();
+        queryAll(ServerTraits::functions, Libraries::new, "FUNCTION", "LIST", "WITHCODE")
+                .forEach((shard, libraries) -> functions.put(shard, libraries.code));
+        return functions;
+    }
+
+    /** What differs between the source's functions and those that each shard of the target has, in words. */
+    static List<String> differences(Map<String, Map<String, String>> source, Map<String, Map<String, String>> target) {
+        Map<String, String> expected =
+                source.isEmpty() ? Map.of() : source.values().iterator().next();
+        List<String> differences = new ArrayList<>();
+        source.forEach((shard, libraries) -> compare(expected, libraries, "the source's shard " + shard, differences));
+        target.forEach((shard, libraries) -> compare(
+                expected, libraries, target.size() == 1 ? "the target" : "the target's shard " + shard, differences));
+        return differences;
+    }
+
+    private static void compare(
+            Map<String, String> expected, Map<String, String> actual, String where, List<String> differences) {
+        TreeSet<String> names = new TreeSet<>(expected.keySet());
+        names.addAll(actual.keySet());
+        for (String name : names) {
+            String library = "library " + KeyText.of(name.getBytes(StandardCharsets.UTF_8));
+            if (!actual.containsKey(name)) {
+                differences.add(library + ": missing in " + where);
+            } else if (!expected.containsKey(name)) {
+                differences.add(library + ": only in " + where);
+            } else if (!actual.get(name).equals(expected.get(name))) {
+                differences.add(library + ": other code in " + where);
+            }
+        }
+    }
+
+    private List<String> queryAll(String... command) throws InterruptedException {
+        return queryAll(any -> true, Text::new, command).values().stream()
+                .map(answer -> answer.text)
+                .toList();
+    }
+
+    /**
+     * Asks the primaries of all shards side by side, with retries. Returns the answers by shard.
+     *
+     * @param isSupported whether a server knows the command; the answer of another one stays empty
+     */
+    private <T extends StreamedReply.ReplyHandler> Map<String, T> queryAll(
+            Predicate<ServerTraits> isSupported, Supplier<T> newHandler, String... args) throws InterruptedException {
+        Retries retries = new Retries(side);
+        while (true) {
+            try {
+                Map<String, T> answers = new TreeMap<>();
+                List<PendingQuery> queries = new ArrayList<>();
+                for (String shard : side.shards()) {
+                    ReadConnection node = side.primary(shard, 0);
+                    T ofShard = newHandler.get();
+                    answers.put(shard, ofShard);
+                    if (isSupported.test(node.traits())) {
+                        ReadCommand command = ReadCommand.of(ofShard, (Object[]) args);
+                        queries.add(new PendingQuery(node, command, node.send(List.of(command))));
+                    }
+                }
+                for (PendingQuery query : queries) {
+                    query.sent().await();
+                    if (query.command().refusal() != null) {
+                        throw new SyncException("The " + side + " cannot be read: "
+                                + query.node().address() + " answers " + String.join(" ", args) + " with "
+                                + query.command().refusal());
+                    }
+                }
+                return answers;
+            } catch (RedisException e) {
+                retries.backOffOrThrow(String.valueOf(e.getMessage()));
+            }
+        }
+    }
+
+    private record PendingQuery(ReadConnection node, ReadCommand command, ReadConnection.PendingBatch sent) {}
+
+    /** Asks the primary of a shard, with retries. Returns the connection that answered. A refusal is no failure. */
+    private ReadConnection query(String shard, Supplier<List<ReadCommand>> commands) throws InterruptedException {
+        Retries retries = new Retries(side);
+        while (true) {
+            try {
+                ReadConnection node = side.primary(shard, 0);
+                node.execute(commands.get());
+                return node;
+            } catch (RedisException e) {
+                retries.backOffOrThrow(String.valueOf(e.getMessage()));
+            }
+        }
+    }
+
+    private static final class Text implements StreamedReply.ReplyHandler {
+        private String text = "";
+
+        @Override
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
+            text = ReadConnection.text(bytes);
+        }
+    }
+
+    /** The reply to FUNCTION LIST WITHCODE. */
+    private static final class Libraries implements StreamedReply.ReplyHandler {
+        private final Map<String, String> code = new TreeMap<>();
+        private String field = "";
+        private String name = "";
+        private String engine = "";
+
+        @Override
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
+            if (depth != 2) {
+                return;
+            }
+            String text = ReadConnection.text(bytes);
+            if (index % 2 == 0) {
+                field = text;
+                return;
+            }
+            switch (field) {
+                case "library_name" -> name = text;
+                case "engine" -> engine = text;
+                case "library_code" -> code.put(name, engine + "\n" + text);
+                default -> field = "";
+            }
+        }
+    }
+}

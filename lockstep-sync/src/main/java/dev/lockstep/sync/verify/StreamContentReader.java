@@ -1,0 +1,280 @@
+package dev.lockstep.sync.verify;
+
+import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.verify.IdRanges.Range;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Reads and hashes a Redis stream for a comparison: its metadata, entries, groups, consumers and pending entries, but no idle times. */
+final class StreamContentReader extends ContentReader {
+
+    static final List<String> HEADER_FIELDS = List.of("last-generated-id", "max-deleted-entry-id", "entries-added");
+
+    private static final List<String> HEADER_FIELDS_BEFORE_7 = List.of("last-generated-id");
+    private static final int PENDING_PAGE = 1_000;
+    /** A target without XNACK gives released entries to this consumer. It is compared as if they had no consumer. */
+    private static final ByteBuffer STAND_IN_CONSUMER =
+            ByteBuffer.wrap(Loss.STAND_IN_CONSUMER.getBytes(StandardCharsets.US_ASCII));
+
+    private final ServerTraits server;
+
+    private boolean started;
+    private final IdRanges unread = new IdRanges();
+    private final List<Group> groups = new ArrayList<>();
+
+    StreamContentReader(byte[] key, ServerTraits server, ContentSize size, ElementHasher hasher) {
+        super(key, size, hasher);
+        this.server = server;
+    }
+
+    @Override
+    List<ReadCommand> nextCommands(ReadBudget budget) {
+        ContentSize size = size();
+        List<ReadCommand> commands = new ArrayList<>();
+        if (!started) {
+            started = true;
+            commands.add(ReadCommand.of(new Header(), "XINFO", "STREAM", key));
+            commands.add(ReadCommand.of(new Groups(), "XINFO", "GROUPS", key));
+        }
+        for (Range range : unread.take(size.pagesFrom(elementsRead), budget.pages())) {
+            Entries entries = new Entries(range, size.elementsPerPage());
+            commands.add(
+                    ReadCommand.of(entries, "XRANGE", key, range.start(), range.end(), "COUNT", size.elementsPerPage())
+                            .expecting(size.bytesOf(1)));
+        }
+        long bytesLeft = (long) budget.pages() * ContentSize.PAGE_BYTES - ReadCommand.expectedBytes(commands);
+        for (int i = 0; i < groups.size() && bytesLeft > 0; i++) {
+            List<ReadCommand> ofGroup = groups.get(i).next(bytesLeft);
+            commands.addAll(ofGroup);
+            bytesLeft -= ReadCommand.expectedBytes(ofGroup);
+        }
+        return commands;
+    }
+
+    /** One page of entries: an id and, one level deeper, fields and values. */
+    private final class Entries implements StreamedReply.ReplyHandler {
+        private final Range range;
+        private final long page;
+        private int entryCount;
+        private String firstId = "";
+
+        Entries(Range range, long page) {
+            this.range = range;
+            this.page = page;
+        }
+
+        @Override
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
+            if (bytes == null) {
+                return;
+            }
+            if (depth == 2) {
+                if (++entryCount == 1) {
+                    firstId = ReadConnection.text(bytes);
+                }
+                if (entryCount == page) {
+                    unread.continueAfter(range, firstId, ReadConnection.text(bytes));
+                }
+                hasher.name(bytes);
+            } else {
+                hasher.body(bytes);
+            }
+        }
+
+        @Override
+        public void onArrayEnd(int depth, int index) {
+            if (depth == 1) {
+                hasher.end(Part.VALUE);
+                elementsRead++;
+            }
+        }
+    }
+
+    /** The reply to XINFO STREAM: names and values in turn. */
+    private final class Header implements StreamedReply.ReplyHandler {
+
+        private final List<String> wanted = server.streamCounters() ? HEADER_FIELDS : HEADER_FIELDS_BEFORE_7;
+        private String name = "";
+
+        @Override
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
+            if (depth != 1 || bytes == null) {
+                return;
+            }
+            if (index % 2 == 0) {
+                name = ReadConnection.text(bytes);
+            } else if (wanted.contains(name)) {
+                if (name.equals("last-generated-id")) {
+                    unread.expectUpTo(ReadConnection.text(bytes));
+                }
+                hasher.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
+                        .body(bytes)
+                        .end(Part.STREAM);
+            }
+        }
+
+        @Override
+        public void onNumber(long number, int depth, int index) {
+            if (depth == 1 && index % 2 == 1 && wanted.contains(name)) {
+                hasher.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
+                        .body(number)
+                        .end(Part.STREAM);
+            }
+        }
+    }
+
+    /** The groups: of each its name, how far it has read and, if known, how many entries that were. */
+    private final class Groups implements StreamedReply.ReplyHandler {
+        private static final long UNKNOWN = -1;
+        private String field = "";
+        private Group group = new Group(new byte[0]);
+        private long entriesRead = UNKNOWN;
+
+        @Override
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
+            if (depth != 2) {
+                return;
+            }
+            if (index % 2 == 0) {
+                field = ReadConnection.text(bytes);
+            } else if (field.equals("name") && bytes != null) {
+                group = new Group(ReadConnection.copy(bytes));
+                groups.add(group);
+                hasher.name(bytes);
+            } else if (field.equals("last-delivered-id") && bytes != null) {
+                group.unread.expectUpTo(ReadConnection.text(bytes));
+                hasher.body(bytes);
+            }
+        }
+
+        @Override
+        public void onNumber(long number, int depth, int index) {
+            if (depth == 2 && server.readCounts() && field.equals("entries-read")) {
+                entriesRead = number;
+            } else if (depth == 2 && field.equals("pending")) {
+                group.pendingLeft = number;
+            }
+        }
+
+        @Override
+        public void onArrayEnd(int depth, int index) {
+            if (depth == 1) {
+                hasher.end(Part.GROUP);
+                if (entriesRead != UNKNOWN) {
+                    hasher.name(ByteBuffer.wrap(group.name)).body(entriesRead).end(Part.READ_COUNT);
+                    hasher.name(ByteBuffer.wrap(group.name)).end(Part.COUNTED);
+                }
+                entriesRead = UNKNOWN;
+            }
+        }
+    }
+
+    /** One group: its consumers, and page by page what is pending. */
+    private final class Group {
+        private final byte[] name;
+        private boolean started;
+        private final IdRanges unread = new IdRanges();
+        private long pendingLeft;
+
+        Group(byte[] name) {
+            this.name = name;
+        }
+
+        /** @param bytesLeft the bytes that it may ask for */
+        List<ReadCommand> next(long bytesLeft) {
+            List<ReadCommand> commands = new ArrayList<>();
+            if (!started) {
+                started = true;
+                commands.add(ReadCommand.of(new Consumers(name), "XINFO", "CONSUMERS", key, name));
+            }
+            long left = Math.max(0, pendingLeft);
+            int maxRanges = (int) Math.max(1, bytesLeft / (PENDING_PAGE * ContentSize.ELEMENT_OVERHEAD_BYTES));
+            for (Range range : unread.take(1 + left / PENDING_PAGE, maxRanges)) {
+                Pending page = new Pending(this, range);
+                commands.add(ReadCommand.of(page, "XPENDING", key, name, range.start(), range.end(), PENDING_PAGE)
+                        .expecting(Math.min(left, PENDING_PAGE) * ContentSize.ELEMENT_OVERHEAD_BYTES));
+            }
+            return commands;
+        }
+    }
+
+    private final class Consumers implements StreamedReply.ReplyHandler {
+        private final byte[] group;
+        private String field = "";
+
+        Consumers(byte[] group) {
+            this.group = group;
+        }
+
+        @Override
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
+            if (index % 2 == 0) {
+                field = ReadConnection.text(bytes);
+            } else if (field.equals("name") && bytes != null && !bytes.equals(STAND_IN_CONSUMER)) {
+                hasher.name(ByteBuffer.wrap(group)).name(bytes).end(Part.CONSUMER);
+            }
+        }
+
+        @Override
+        public void onNumber(long number, int depth, int index) {}
+    }
+
+    /** Pending entries: the id, the consumer, how long ago, how often. */
+    private final class Pending implements StreamedReply.ReplyHandler {
+        private static final int ID_INDEX = 0;
+        private static final int DELIVERY_COUNT_INDEX = 3;
+        private final Group group;
+        private final Range range;
+        private String firstId = "";
+        private byte[] id = {};
+        private byte[] owner = {};
+
+        Pending(Group group, Range range) {
+            this.range = range;
+            this.group = group;
+        }
+
+        @Override
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
+            if (bytes == null) {
+                return;
+            }
+            if (index == ID_INDEX) {
+                id = ReadConnection.copy(bytes);
+            } else {
+                owner = bytes.equals(STAND_IN_CONSUMER) ? new byte[0] : ReadConnection.copy(bytes);
+            }
+        }
+
+        @Override
+        public void onNumber(long number, int depth, int index) {
+            if (index == DELIVERY_COUNT_INDEX) {
+                hashIdAndOwner().end(Part.OWNER);
+                hashIdAndOwner().body(number).end(Part.PENDING);
+                hasher.setDeliveryCount(number);
+            }
+        }
+
+        private ElementHasher hashIdAndOwner() {
+            return hasher.name(ByteBuffer.wrap(group.name))
+                    .name(ByteBuffer.wrap(id))
+                    .body(ByteBuffer.wrap(owner));
+        }
+
+        @Override
+        public void onArrayEnd(int depth, int index) {
+            if (depth == 1) {
+                group.pendingLeft--;
+                if (index == 0) {
+                    firstId = new String(id, StandardCharsets.US_ASCII);
+                }
+                if (index + 1 == PENDING_PAGE) {
+                    group.unread.continueAfter(range, firstId, new String(id, StandardCharsets.US_ASCII));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+package dev.lockstep.sync.verify;
+
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Reads a string with GETRANGE, and hashes each range together with its start offset. */
+final class StringContentReader extends ContentReader {
+
+    static final int FIRST_BYTES = 16 << 10;
+
+    /** The length is not known, so a round asks for at most so many times the bytes that were read. */
+    private static final int GROWTH = 16;
+
+    /** The first byte that was not asked for. */
+    private long nextOffset;
+
+    StringContentReader(byte[] key, ElementHasher hasher) {
+        super(key, ContentSize.NONE, hasher);
+    }
+
+    @Override
+    List<ReadCommand> nextCommands(ReadBudget budget) {
+        if (nextOffset == 0) {
+            return List.of(range(FIRST_BYTES).expecting(budget.expectedStringBytes()));
+        }
+        if (elementsRead < nextOffset) {
+            return List.of();
+        }
+        List<ReadCommand> commands = new ArrayList<>();
+        for (long pages = Math.min(budget.pages(), nextOffset * GROWTH / ContentSize.PAGE_BYTES); pages > 0; pages--) {
+            commands.add(range(ContentSize.PAGE_BYTES).expecting(ContentSize.PAGE_BYTES));
+        }
+        return commands;
+    }
+
+    private ReadCommand range(int length) {
+        long first = nextOffset;
+        nextOffset += length;
+        return ReadCommand.of((bytes, depth, index) -> onRange(bytes, first), "GETRANGE", key, first, nextOffset - 1);
+    }
+
+    private void onRange(@Nullable ByteBuffer bytes, long first) {
+        if (bytes != null && bytes.hasRemaining()) {
+            elementsRead += bytes.remaining();
+            hasher.position(first).body(bytes).end(Part.VALUE);
+        }
+    }
+
+    @Override
+    ContentSize size() {
+        return new ContentSize(elementsRead, elementsRead, false);
+    }
+}

@@ -1,0 +1,110 @@
+package dev.lockstep.sync.verify;
+
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Reads and hashes a hash (fields, values and field expiry times) or a set: with one command if it is small, otherwise by a scan. */
+final class UnorderedContentReader extends ContentReader {
+    /* A scan returns every element that exists throughout at least once. It may return one twice if the hash table shrinks
+     * meanwhile. If it returned as many elements as the value has, it returned each once. If it returned more, the reader must
+     * deduplicate them. Expired fields that are not removed yet are counted but not returned. So if fields expire, only a reading
+     * with one command is free of doubt. */
+
+    private final boolean isHash;
+    private final boolean fieldExpiry;
+    private final boolean small;
+
+    private String cursor = "0";
+    private boolean hasMore = true;
+    private boolean fieldsExpire;
+    private List<byte[]> fieldsAwaitingExpiry = new ArrayList<>();
+
+    /** @param fieldExpiry whether to ask when fields expire */
+    UnorderedContentReader(byte[] key, boolean isHash, boolean fieldExpiry, ContentSize size, ElementHasher hasher) {
+        super(key, size, hasher);
+        this.isHash = isHash;
+        this.fieldExpiry = isHash && fieldExpiry;
+        this.small = size.isSmall();
+    }
+
+    @Override
+    List<ReadCommand> nextCommands(ReadBudget budget) {
+        List<ReadCommand> commands = new ArrayList<>(2);
+        if (!fieldsAwaitingExpiry.isEmpty()) {
+            commands.add(expiriesCommand());
+        }
+        if (hasMore) {
+            commands.add(elementsCommand(budget.pagesPerScan()));
+        }
+        return commands;
+    }
+
+    private ReadCommand elementsCommand(int pagesAllowed) {
+        hasMore = false; // unless a cursor comes
+        ContentSize size = size();
+        int pages = size.guessed() ? 1 : pagesAllowed;
+        long count = small ? size.elements() : pages * size.elementsPerPage();
+        ReadCommand command = small
+                ? ReadCommand.of((bytes, depth, index) -> onElement(bytes, index), isHash ? "HGETALL" : "SMEMBERS", key)
+                : ReadCommand.of(this::onScanReply, isHash ? "HSCAN" : "SSCAN", key, cursor, "COUNT", count);
+        long keptNames = fieldExpiry ? Math.min(count, size.elements()) * ContentSize.ELEMENT_OVERHEAD_BYTES : 0;
+        return command.expecting(size.bytesOf(pages) + keptNames);
+    }
+
+    private void onScanReply(@Nullable ByteBuffer bytes, int depth, int index) {
+        if (depth == 2) {
+            onElement(bytes, index);
+        } else {
+            cursor = ReadConnection.text(bytes);
+            hasMore = !cursor.equals("0");
+        }
+    }
+
+    private void onElement(@Nullable ByteBuffer bytes, int index) {
+        if (bytes == null) {
+            return;
+        }
+        if (isHash && index % 2 == 1) {
+            hasher.body(bytes).end(Part.VALUE);
+            return;
+        }
+        elementsRead++;
+        hasher.name(bytes);
+        if (!isHash) {
+            hasher.end(Part.VALUE);
+        } else if (fieldExpiry) {
+            fieldsAwaitingExpiry.add(ReadConnection.copy(bytes));
+        }
+    }
+
+    private ReadCommand expiriesCommand() {
+        List<byte[]> fields = fieldsAwaitingExpiry;
+        fieldsAwaitingExpiry = new ArrayList<>();
+        List<Object> args = new ArrayList<>(List.of("HPEXPIRETIME", key, "FIELDS", fields.size()));
+        args.addAll(fields);
+        return ReadCommand.of(
+                        new StreamedReply.ReplyHandler() {
+                            @Override
+                            public void onText(@Nullable ByteBuffer bytes, int depth, int index) {}
+
+                            @Override
+                            public void onNumber(long expiresAtMillis, int depth, int index) {
+                                if (expiresAtMillis >= 0) {
+                                    fieldsExpire = true;
+                                    hasher.name(ByteBuffer.wrap(fields.get(index)))
+                                            .body(expiresAtMillis)
+                                            .end(Part.FIELD_EXPIRY);
+                                }
+                            }
+                        },
+                        args.toArray())
+                .expecting(fields.size() * ContentSize.ELEMENT_OVERHEAD_BYTES);
+    }
+
+    @Override
+    boolean mayHaveDuplicates() {
+        return !small && (elementsRead > size().elements() || fieldsExpire);
+    }
+}

@@ -1,0 +1,225 @@
+package dev.lockstep.topology.internal.observe;
+
+import dev.lockstep.topology.HistoryGraph;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Standing;
+import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.StallAwareTimeout;
+import dev.lockstep.topology.internal.connect.CacheBypassingResolverGroup;
+import dev.lockstep.topology.internal.probe.NodeProbe;
+import dev.lockstep.topology.internal.probe.ProbeContext;
+import io.lettuce.core.api.StatefulRedisConnection;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects that the primary's address (a DNS name or load balancer) has moved to another server while the old one still replies. After a
+ * sign of a failover, it opens test connections for a minute, and checks which server they reach.
+ *
+ * <p>A "history" is a replication ID. Confined to the watcher's thread; never blocks.
+ */
+final class AddressMoveDetector {
+
+    /* Open connections do not show that an address has moved. There are two signs: the primary has lost a replica, which may have been
+     * promoted; or the primary is a new process, perhaps the restarted old primary, while the service has promoted a replica.
+     *
+     * The address may equally lead to such a restarted server while the client is at the right one. So only a better primary is reported;
+     * see isBetter. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(AddressMoveDetector.class);
+
+    private static final long PROBE_WINDOW_NANOS = Duration.ofMinutes(1).toNanos();
+    private static final long INITIAL_BACKOFF_NANOS = Duration.ofMillis(250).toNanos();
+    private static final int MAX_BACKOFF_EXPONENT = 3;
+    private static final int MIN_MISMATCHES_WITHOUT_HISTORY = 3;
+    /** The servers are healthy, so test connections are rarer than reconnects in an outage. */
+    private static final int DIAL_DELAY_FACTOR = 4;
+
+    /** One server as a connection has found it. */
+    record ObservedServer(@Nullable String runId, Standing status) {
+
+        int replicaCount() {
+            ReplicationInfo info = status.info();
+            return info == null ? 0 : info.replicas().size();
+        }
+
+        /** The run ID, or else the history; null if it shows neither. */
+        @Nullable
+        String serverId() {
+            return runId != null ? runId : status.history();
+        }
+    }
+
+    private final ProbeContext context;
+    private final Consumer<ObservedServer> onBetterPrimary;
+
+    private @Nullable ObservedServer currentPrimary;
+    /** The history of the process that the current primary has replaced. */
+    private @Nullable String formerHistory;
+
+    private @Nullable String lastWarnedHistory;
+    /** The histories that were left for a better one. To return to one would spread the writes over both. */
+    private final Set<String> abandonedHistories = new HashSet<>();
+
+    private boolean windowOpen;
+    private boolean probeInFlight;
+    private long windowStartNanos;
+    private long lastProbeNanos;
+    private int probeCount;
+    private int consecutiveMismatches;
+
+    /** @param onBetterPrimary called with a primary that should replace the current one */
+    AddressMoveDetector(ProbeContext context, Consumer<ObservedServer> onBetterPrimary) {
+        this.context = context;
+        this.onBetterPrimary = onBetterPrimary;
+    }
+
+    /** Checks the reachable primary for signs of a move, and opens a test connection if one is due. Returns when to call again. */
+    long poll(NodeProbe primary, long nowNanos) {
+        ObservedServer before = currentPrimary;
+        ObservedServer latest = new ObservedServer(primary.runId(), new Standing(Role.PRIMARY, primary.info()));
+        currentPrimary = latest;
+        String serverId = latest.serverId();
+        boolean replaced = before != null && serverId != null && !serverId.equals(before.serverId());
+        if (before != null && (replaced || latest.replicaCount() < before.replicaCount())) {
+            formerHistory = replaced ? before.status.history() : formerHistory;
+            windowOpen = true;
+            LOG.debug(
+                    "{} {}; checking where new connections lead",
+                    primary.address(),
+                    replaced ? "is another server now" : "has lost a replica");
+            windowStartNanos = nowNanos;
+            lastProbeNanos = nowNanos;
+            probeCount = 0;
+            consecutiveMismatches = 0;
+        }
+        if (windowOpen && nowNanos - windowStartNanos >= PROBE_WINDOW_NANOS) {
+            windowOpen = false;
+            LOG.debug("No longer checking where new connections to {} lead", primary.address());
+        }
+        if (!windowOpen || probeInFlight) {
+            return Long.MAX_VALUE;
+        }
+        long backoffNanos =
+                INITIAL_BACKOFF_NANOS << (consecutiveMismatches > 0 ? 0 : Math.min(probeCount, MAX_BACKOFF_EXPONENT));
+        long dueNanos = lastProbeNanos + Math.max(backoffNanos, minProbeIntervalNanos(context));
+        if (nowNanos - dueNanos < 0) {
+            return dueNanos;
+        }
+        probe(primary.address(), nowNanos);
+        return Long.MAX_VALUE;
+    }
+
+    static long minProbeIntervalNanos(ProbeContext context) {
+        return DIAL_DELAY_FACTOR * context.schedule().dialDelayNanos(1, true);
+    }
+
+    private void probe(NodeAddress address, long nowNanos) {
+        probeInFlight = true;
+        lastProbeNanos = nowNanos;
+        probeCount++;
+        CacheBypassingResolverGroup.invalidate(address, nowNanos);
+        CompletableFuture<ObservedServer> unused = context.dialer()
+                .connect(address)
+                .thenCompose(this::identify)
+                .whenComplete((observed, failure) -> context.executor().execute(() -> onProbeResult(observed)));
+    }
+
+    private CompletableFuture<ObservedServer> identify(StatefulRedisConnection<String, String> connection) {
+        CompletableFuture<ObservedServer> observed = AdminConnection.dispatchForText(
+                        connection.async(), "INFO", "server")
+                .thenCombine(
+                        AdminConnection.dispatchForText(connection.async(), "INFO", "replication"),
+                        (server, replication) ->
+                                new ObservedServer(new InfoText(server).field("run_id"), Standing.of(replication)));
+        StallAwareTimeout.start(
+                observed,
+                context.connectTimeoutNanos(),
+                StallAwareTimeout.schedulerOf(context.client().eventLoopOf(connection)),
+                () -> observed.completeExceptionally(new TimeoutException()));
+        return observed.whenComplete((server, failure) -> {
+            CompletableFuture<Void> unused = connection.closeAsync();
+        });
+    }
+
+    /** Checks the server that another connection reached against the current primary. */
+    void checkOtherConnection(NodeAddress address, ReplicationInfo info) {
+        ObservedServer current = currentPrimary;
+        String history = info.position().history();
+        if (current == null || info.role() != Role.PRIMARY || history.equals(current.status.history())) {
+            return;
+        }
+        if (!history.equals(lastWarnedHistory)) {
+            lastWarnedHistory = history;
+            LOG.warn(
+                    "{} leads to two primaries with different data, of the histories {} and {}. Other processes may use the other one."
+                            + " Take the wrong one out of the load balancer, or make it a replica",
+                    address,
+                    current.status.history(),
+                    history);
+        }
+        ObservedServer observed = new ObservedServer(null, new Standing(Role.PRIMARY, info));
+        if (isBetter(observed, current)) {
+            switchPrimary(current, observed);
+        }
+    }
+
+    private void switchPrimary(ObservedServer current, ObservedServer observed) {
+        LOG.debug(
+                "New connections reach primary {}, which is preferred to {}", observed.serverId(), current.serverId());
+        String history = current.status.history();
+        if (history != null) {
+            abandonedHistories.add(history);
+        }
+        onBetterPrimary.accept(observed);
+    }
+
+    private void onProbeResult(@Nullable ObservedServer observed) {
+        probeInFlight = false;
+        ObservedServer current = currentPrimary;
+        if (observed == null || current == null || observed.status.role() != Role.PRIMARY) {
+            return;
+        }
+        String serverId = observed.serverId();
+        consecutiveMismatches = serverId == null || serverId.equals(current.serverId()) ? 0 : consecutiveMismatches + 1;
+        if (consecutiveMismatches > 0 && isBetter(observed, current)) {
+            consecutiveMismatches = 0;
+            switchPrimary(current, observed);
+        } else if (observed.status.info() != null) {
+            consecutiveMismatches = 0;
+        }
+    }
+
+    /**
+     * A primary is better if it descends from the current one. Unless it is an ancestor or was abandoned, it is also better if it has the
+     * data that the current one lost, or more replicas. Without histories, several consecutive mismatches decide.
+     */
+    private boolean isBetter(ObservedServer observed, ObservedServer current) {
+        ReplicationInfo info = observed.status.info();
+        String currentHistory = current.status.history();
+        if (info == null || currentHistory == null) {
+            return info == null && currentHistory == null && consecutiveMismatches >= MIN_MISMATCHES_WITHOUT_HISTORY;
+        }
+        HistoryGraph histories = context.histories();
+        histories.learn(info);
+        String history = info.position().history();
+        String former = formerHistory;
+        boolean hasFormerData = former != null
+                && (history.equals(former) || histories.isDescendant(history, former))
+                && !histories.areRelated(currentHistory, former);
+        return histories.isDescendant(history, currentHistory)
+                || (!histories.isDescendant(currentHistory, history)
+                        && !abandonedHistories.contains(history)
+                        && (hasFormerData || observed.replicaCount() > current.replicaCount()));
+    }
+}

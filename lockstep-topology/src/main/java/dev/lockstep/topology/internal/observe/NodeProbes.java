@@ -1,0 +1,114 @@
+package dev.lockstep.topology.internal.observe;
+
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.probe.NodeProbe;
+import dev.lockstep.topology.internal.probe.ProbeContext;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Holds one {@link NodeProbe} (a polling connection) per data node of a deployment, and opens and closes them as members come and go. */
+final class NodeProbes {
+
+    private static final Logger LOG = LoggerFactory.getLogger(NodeProbes.class);
+
+    private final ProbeContext context;
+    private final Membership membership = new Membership();
+    private final Map<NodeAddress, NodeProbe> probes = new LinkedHashMap<>();
+
+    /** The addresses that now lead to another server than the one that their probe is connected to. */
+    private final Set<NodeAddress> movedAddresses = new HashSet<>();
+
+    NodeProbes(ProbeContext context) {
+        this.context = context;
+    }
+
+    /**
+     * Opens probes for new members, and closes those of nodes that have been unlisted for a grace period.
+     *
+     * @param listed the nodes that sentinels or other nodes list now
+     * @param authoritative whether that list is reliable; if not, no member is dropped
+     */
+    void updateMembers(Set<NodeAddress> listed, boolean authoritative, long nowNanos) {
+        Set<NodeAddress> members = membership.update(listed, authoritative, nowNanos);
+        for (NodeAddress member : members) {
+            probes.computeIfAbsent(member, address -> {
+                LOG.debug("Discovered data node {}", address);
+                return new NodeProbe(address, context);
+            });
+        }
+        probes.values().removeIf(probe -> {
+            boolean gone = !members.contains(probe.address());
+            if (gone) {
+                LOG.debug("Forgot data node {}, nobody lists it", probe.address());
+                probe.close();
+            }
+            return gone;
+        });
+    }
+
+    /**
+     * Called when a new connection to the address has reached another server than its probe. Makes the probe poll at once, and reconnect if
+     * the address has moved.
+     */
+    void onConnectionMismatch(NodeAddress address, boolean hasMoved, long nowNanos) {
+        NodeProbe probe = probes.get(address);
+        if (probe != null) {
+            probe.connector.retryNow();
+            probe.suspect(nowNanos);
+            if (hasMoved && !probe.isDisconnected()) {
+                movedAddresses.add(address);
+            }
+        }
+    }
+
+    /** Reconnects the probes whose address has moved, or may have. Returns when to call again; {@code Long.MAX_VALUE} if nothing is due. */
+    long redial(Predicate<NodeProbe> mayHaveMoved, long nowNanos) {
+        long dueNanos = Long.MAX_VALUE;
+        movedAddresses.retainAll(probes.keySet());
+        for (NodeProbe probe : probes.values()) {
+            if (probe.isAwaitingFirstReply()) {
+                continue; // or a slow watcher would never learn which server the new connection has reached
+            }
+            if (mayHaveMoved.test(probe) || movedAddresses.contains(probe.address())) {
+                long nextAttemptNanos = probe.connector.redial(nowNanos);
+                if (nextAttemptNanos == Long.MAX_VALUE) {
+                    movedAddresses.remove(probe.address());
+                }
+                dueNanos = Math.min(dueNanos, nextAttemptNanos);
+            } else if (probe.isReachable()) {
+                probe.connector.resetRedialBackoff();
+            }
+        }
+        return dueNanos;
+    }
+
+    /** Drops these members at the next {@link #updateMembers}, unless they are listed then. */
+    void forget(Predicate<NodeProbe> filter) {
+        probes.values().stream().filter(filter).map(NodeProbe::address).forEach(membership::forget);
+    }
+
+    void close() {
+        probes.values().forEach(NodeProbe::close);
+    }
+
+    @Nullable
+    NodeProbe get(@Nullable NodeAddress address) {
+        return address == null ? null : probes.get(address);
+    }
+
+    Collection<NodeProbe> all() {
+        return probes.values();
+    }
+
+    /** Whether there are some, and each has answered or failed. */
+    boolean allAttempted() {
+        return !probes.isEmpty() && probes.values().stream().allMatch(NodeProbe::wasAttempted);
+    }
+}

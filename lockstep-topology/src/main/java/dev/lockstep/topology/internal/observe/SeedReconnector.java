@@ -1,0 +1,115 @@
+package dev.lockstep.topology.internal.observe;
+
+import dev.lockstep.topology.HistoryGraph;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.probe.NodeProbe;
+import dev.lockstep.topology.internal.probe.ProbeContext;
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Moves a standalone client back to its seed (the address in the user's URI), after a failover has taken it to an address that a server
+ * announced. Otherwise the client would not notice when DNS or a load balancer repoints the seed again.
+ *
+ * <p>A "history" is a replication ID. Confined to the topology watcher's thread.
+ */
+final class SeedReconnector {
+
+    private static final Logger LOG = LoggerFactory.getLogger(SeedReconnector.class);
+
+    private static final long INITIAL_BACKOFF_NANOS = Duration.ofMillis(250).toNanos();
+    private static final long MAX_BACKOFF_NANOS = Duration.ofSeconds(30).toNanos();
+
+    private final ProbeContext context;
+    private final NodeProbes nodes;
+    /** The history of the last primary at a seed. */
+    private @Nullable String lastHistoryAtSeed;
+
+    private @Nullable String lastWarnedHistory;
+    private long lastRedialNanos;
+    private int failedRedials;
+
+    SeedReconnector(ProbeContext context, NodeProbes nodes) {
+        this.context = context;
+        this.nodes = nodes;
+    }
+
+    private List<NodeAddress> writerSeeds() {
+        List<NodeAddress> seeds = context.deployment().seeds();
+        return context.firstSeedWrites() ? seeds.subList(0, 1) : seeds;
+    }
+
+    /**
+     * The seed through which the primary should be reached from now on, or null. A seed that balances over several servers does not
+     * qualify.
+     */
+    @Nullable
+    NodeAddress seedToReturnTo(NodeProbe primary) {
+        NodeProbe seed = writerSeeds().contains(primary.address()) ? null : findSuitableSeed(primary);
+        return seed != null && seed.isSingleServerAddress() ? seed.address() : null;
+    }
+
+    private @Nullable NodeProbe findSuitableSeed(NodeProbe primary) {
+        for (NodeAddress address : writerSeeds()) {
+            NodeProbe seed = nodes.get(address);
+            if (seed != null && seed.state().isReachablePrimary() && isSuitable(seed, primary)) {
+                return seed;
+            }
+        }
+        return null;
+    }
+
+    /**
+     * Whether the seed leads to the current primary, or to a descendant of the seed's former primary while the current one has unrelated
+     * data.
+     */
+    private boolean isSuitable(NodeProbe seed, NodeProbe primary) {
+        String seedHistory = seed.state().history();
+        String primaryHistory = primary.state().history();
+        if (seedHistory == null || primaryHistory == null) {
+            return false;
+        }
+        HistoryGraph histories = context.histories();
+        if (seedHistory.equals(primaryHistory)
+                || (lastHistoryAtSeed != null
+                        && histories.isDescendant(seedHistory, lastHistoryAtSeed)
+                        && !histories.areRelated(primaryHistory, lastHistoryAtSeed))) {
+            return seed.runId() != null;
+        }
+        if (!histories.areRelated(seedHistory, primaryHistory) && !seedHistory.equals(lastWarnedHistory)) {
+            lastWarnedHistory = seedHistory;
+            LOG.warn(
+                    "{} leads to a primary with other data. Calls stay at {}, to which a failover has taken them. If the address is"
+                            + " right, restart this application",
+                    seed.address(),
+                    primary.address());
+        }
+        return false;
+    }
+
+    /** Redials the seeds with backoff, since an open connection does not follow a repointed address. Returns when to call again. */
+    long poll(NodeProbe primary, long nowNanos) {
+        if (writerSeeds().contains(primary.address())) {
+            lastHistoryAtSeed = primary.state().history();
+            lastRedialNanos = nowNanos;
+            failedRedials = 0;
+            return Long.MAX_VALUE;
+        }
+        boolean hasSuitableSeed = findSuitableSeed(primary) != null;
+        long backoffNanos = hasSuitableSeed
+                ? INITIAL_BACKOFF_NANOS
+                : Math.min(MAX_BACKOFF_NANOS, INITIAL_BACKOFF_NANOS << Math.min(failedRedials, 10));
+        long dueNanos = lastRedialNanos + Math.max(backoffNanos, AddressMoveDetector.minProbeIntervalNanos(context));
+        if (nowNanos - dueNanos < 0) {
+            return dueNanos;
+        }
+        lastRedialNanos = nowNanos;
+        failedRedials += hasSuitableSeed ? 0 : 1;
+        // Marking a seed as moved makes its probe reconnect.
+        writerSeeds().forEach(seed -> nodes.onConnectionMismatch(seed, true, nowNanos));
+        return nowNanos;
+    }
+}

@@ -1,0 +1,403 @@
+package dev.lockstep.topology.internal.observe;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.connect.Problem;
+import dev.lockstep.topology.internal.decide.AcceptedPrimary;
+import dev.lockstep.topology.internal.decide.AnnouncedAddress;
+import dev.lockstep.topology.internal.decide.ForeignServerDetector;
+import dev.lockstep.topology.internal.decide.NamedPrimary;
+import dev.lockstep.topology.internal.decide.NodeState;
+import dev.lockstep.topology.internal.decide.PrimaryDecision;
+import dev.lockstep.topology.internal.decide.ReplicationAddresses;
+import dev.lockstep.topology.internal.decide.ShardObservations;
+import dev.lockstep.topology.internal.probe.NodeProbe;
+import dev.lockstep.topology.internal.probe.ProbeContext;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks one shard: polls its members, applies {@link PrimaryDecision} to choose its primary, and logs changes and outages.
+ *
+ * <p>The caller supplies a probe (a polling connection) per member, and the primaries named by the reporters: sentinels, or the cluster's
+ * slot map. A "history" is a replication ID, and a "seed" an address from the user's URI. Confined to the watcher's thread; never blocks.
+ */
+final class ShardTracker {
+
+    /** Keeps its released name: the CLI, and perhaps users, set the level of the outage warnings by it. */
+    private static final Logger LOG = LoggerFactory.getLogger("dev.lockstep.topology.ShardWatch");
+
+    /** Keeps cycles frequent in an outage: some decisions depend on elapsed time, and calls may start waiting. */
+    private static final long MAX_OUTAGE_CYCLE_NANOS = Duration.ofMillis(100).toNanos();
+    /** A new JVM needs seconds until it has polled every server; that is no outage yet. */
+    private static final long STARTUP_GRACE_NANOS = Duration.ofSeconds(5).toNanos();
+
+    /**
+     * How many consecutive connections must reach a new process before it counts as the only one at the primary's address. Low for a server
+     * that never had a replica: a second primary is unlikely, and its restart should not wait long.
+     */
+    private static final int CONFIRMATIONS_WITHOUT_REPLICAS = 4;
+
+    /** The same while seeking a better primary. Limited, because that primary may be gone if its report was late. */
+    private static final int CONFIRMATIONS_WHILE_SEEKING = 15;
+
+    private final String name;
+    private final ProbeContext context;
+    private final Supplier<Diagnosis> diagnosis;
+    private final Map<NodeAddress, NodeProbe> members = new LinkedHashMap<>();
+    private final long startedAtNanos;
+    private final ForeignServerDetector foreignServers = new ForeignServerDetector();
+    private final OutageLogPolicy outageLog = new OutageLogPolicy();
+    private AcceptedPrimary accepted = AcceptedPrimary.NONE;
+    private @Nullable String primaryRunId;
+
+    private boolean hadReplicas;
+    /** Whether a connection has found a better primary at the address, which the probe has yet to find. */
+    private boolean seekingBetterPrimary;
+    /** From the last primary whose capabilities were detected. */
+    private Map<Promise, String> unkeptPromises = Map.of();
+
+    /** @param diagnosis of the whole deployment */
+    ShardTracker(String name, ProbeContext context, Supplier<Diagnosis> diagnosis) {
+        this.name = name;
+        this.context = context;
+        this.diagnosis = diagnosis;
+        this.startedAtNanos = context.nanoClock().getAsLong();
+    }
+
+    void setMembers(Collection<NodeProbe> probes) {
+        members.clear();
+        probes.forEach(probe -> members.put(probe.address(), probe));
+    }
+
+    Collection<NodeProbe> members() {
+        return members.values();
+    }
+
+    /** Runs the members' probes. Returns when to call again, in nanoseconds of the clock. */
+    long pollMembers(long nowNanos) {
+        boolean failoverSuspected = isFailoverSuspected();
+        long dueNanos = failoverSuspected ? nowNanos + MAX_OUTAGE_CYCLE_NANOS : Long.MAX_VALUE;
+        for (NodeProbe probe : members.values()) {
+            dueNanos = Math.min(
+                    dueNanos,
+                    probe.poll(
+                            nowNanos,
+                            failoverSuspected ? outageIntervalNanos(probe, nowNanos) : context.healthyIntervalNanos(),
+                            failoverSuspected));
+        }
+        return dueNanos;
+    }
+
+    /** The nanoseconds between two polls of a node while this shard is {@link #isFailoverSuspected}. */
+    long outageIntervalNanos(NodeProbe probe, long nowNanos) {
+        long outageNanos = nowNanos - (accepted.primary() == null ? startedAtNanos : accepted.verifiedAtNanos());
+        return context.schedule().outageIntervalNanos(context.deployment(), outageNanos, probe.connectionCount());
+    }
+
+    /** Whether a primary is accepted, and answers. */
+    boolean hasReachablePrimary() {
+        NodeProbe probe = members.get(accepted.writableAddress());
+        return probe != null && probe.state().isReachablePrimary();
+    }
+
+    /** Checks the server that a new connection has reached. If it descends from the primary, switches to it and returns true. */
+    boolean acceptIfSuccessor(NodeAddress address, ReplicationInfo info, long nowNanos) {
+        context.histories().learn(info);
+        String history = info.position().history();
+        boolean isSuccessor = address.equals(accepted.primary())
+                && info.role() == Role.PRIMARY
+                && context.histories().isDescendant(history, accepted.history());
+        if (isSuccessor) {
+            seekPrimary(info, nowNanos);
+        }
+        return isSuccessor;
+    }
+
+    /** The client guarantees that do not hold on this shard, each with its reason. */
+    Map<Promise, String> unkeptPromises() {
+        NodeProbe primary = hasReachablePrimary() ? members.get(accepted.writableAddress()) : null;
+        Map<Promise, String> unkeptByPrimary = primary == null ? null : primary.unkeptPromises();
+        if (primary != null && unkeptByPrimary != null) {
+            unkeptPromises = new EnumMap<>(Promise.class);
+            if (hasOnlyHiddenReplicas(primary)) {
+                unkeptPromises.put(
+                        Promise.REPLICA_READS, "no replica answers this process at the address that the primary lists");
+            }
+            unkeptPromises.putAll(unkeptByPrimary);
+        }
+        return unkeptPromises;
+    }
+
+    /** Whether the primary lists replicas, but this process reaches none of them. */
+    private boolean hasOnlyHiddenReplicas(NodeProbe primary) {
+        ReplicationInfo primaryInfo = primary.info();
+        return primaryInfo != null
+                && members.values().stream()
+                        .allMatch(other -> other == primary
+                                || (other.wasAttempted() && !other.hasEverReplied())
+                                || foreignServers.isForeign(other.address()))
+                && members.values().stream()
+                        .anyMatch(other -> (other.wasNeverReached() || foreignServers.isForeign(other.address()))
+                                && ReplicationAddresses.hasOnlineReplica(primaryInfo, other.address()));
+    }
+
+    /** Whether the primary is missing, silent, demoted or suspected. */
+    boolean isFailoverSuspected() {
+        NodeAddress primary = accepted.writableAddress();
+        NodeProbe probe = primary == null ? null : members.get(primary);
+        return probe == null || probe.isSuspected() || !probe.state().isReachablePrimary();
+    }
+
+    /** Decides on the primary; see {@link ShardObservations}. Returns whether the nodes to poll, or their interval, have changed. */
+    boolean decidePrimary(
+            List<NamedPrimary> namedPrimaries,
+            int reporterCount,
+            boolean newSentinelGroup,
+            boolean primaryUnflagged,
+            boolean discoveryComplete,
+            long nowNanos) {
+        Map<NodeAddress, NodeState> states = new HashMap<>();
+        members.forEach((address, probe) -> states.put(address, probe.state()));
+        AcceptedPrimary before = accepted;
+        ShardObservations observations = new ShardObservations(
+                states,
+                namedPrimaries,
+                reporterCount,
+                newSentinelGroup,
+                primaryUnflagged,
+                discoveryComplete,
+                context.histories(),
+                context.isSeed(accepted.primary()),
+                processMayHaveChanged(),
+                formerProcessMayRemain());
+        PrimaryDecision decision = PrimaryDecision.of(before, observations, nowNanos);
+        accepted = decision.accepted();
+        NodeProbe primary = hasReachablePrimary() ? members.get(accepted.writableAddress()) : null;
+        if (primary != null) {
+            ReplicationInfo info = primary.info();
+            primaryRunId = primary.runId();
+            seekingBetterPrimary = false;
+            if (info != null && context.deployment().mode() == Deployment.Mode.STANDALONE) {
+                foreignServers.update(primary.state(), discoveredMembers(), context.histories());
+            }
+            hadReplicas |= hasReplicas(primary);
+        }
+        logDecision(before, decision);
+        logOutage(before, nowNanos);
+        return !accepted.equals(before) && (decision.changeReason() != null || accepted.demoted() != before.demoted());
+    }
+
+    /** The members whose addresses the user has not given. */
+    private List<NodeState> discoveredMembers() {
+        return members.values().stream()
+                .filter(probe -> !context.deployment().seeds().contains(probe.address()))
+                .map(NodeProbe::state)
+                .toList();
+    }
+
+    /**
+     * Whether further connections to the primary's address may still reach the former process. A new process that has replicas is trusted
+     * at once.
+     */
+    private boolean formerProcessMayRemain() {
+        NodeProbe probe = members.get(accepted.primary());
+        int confirmations = seekingBetterPrimary
+                ? CONFIRMATIONS_WHILE_SEEKING
+                : hadReplicas ? NodeProbe.CONNECTIONS_TO_CONFIRM_SINGLE_SERVER : CONFIRMATIONS_WITHOUT_REPLICAS;
+        return probe != null
+                && processMayHaveChanged()
+                && !probe.hasReachedSameProcess(confirmations)
+                && !hasReplicas(probe);
+    }
+
+    private boolean processMayHaveChanged() {
+        NodeProbe probe = members.get(accepted.primary());
+        return probe != null
+                && context.isSeed(probe.address())
+                && (seekingBetterPrimary || primaryRunId == null || !primaryRunId.equals(probe.runId()));
+    }
+
+    private static boolean hasReplicas(NodeProbe primary) {
+        ReplicationInfo info = primary.info();
+        return info != null && !info.replicas().isEmpty();
+    }
+
+    /** Makes the probe seek the primary of this history, which a connection has found at the same address. */
+    void seekPrimary(ReplicationInfo better, long nowNanos) {
+        LOG.info(
+                "Shard {}: {} leads to another primary now, of history {}",
+                name,
+                accepted.primary(),
+                better.position().history());
+        accepted = accepted.withSuccessorHistory(better.position().history(), nowNanos);
+        seekingBetterPrimary = true;
+        members.values().forEach(NodeProbe::resetSameProcessCount);
+    }
+
+    private void logDecision(AcceptedPrimary before, PrimaryDecision decision) {
+        AcceptedPrimary after = decision.accepted();
+        if (decision.changeReason() != null && before.primary() == null) {
+            LOG.info("Shard {}: the primary is {}", name, after.primary());
+        } else if (decision.revertsToReplacedPrimary()) {
+            LOG.warn(
+                    "Shard {}: calls go to {} again, although {}. The writes since that failover are missing there",
+                    name,
+                    after.primary(),
+                    decision.changeReason());
+        } else if (decision.changeReason() != null) {
+            LOG.info(
+                    "Shard {}: {} is the primary now, and no longer {}: {}",
+                    name,
+                    after.primary(),
+                    before.primary(),
+                    decision.changeReason());
+        } else if (after.demoted() && !before.demoted()) {
+            LOG.info("Shard {}: {} {}; no primary is known", name, after.primary(), demotionReason());
+        } else if (!after.history().equals(before.history())) {
+            LOG.debug("Shard {}: primary {} has a new history {}", name, after.primary(), after.history());
+        }
+    }
+
+    private String demotionReason() {
+        NodeProbe probe = members.get(accepted.primary());
+        return probe != null && probe.state().hasPrimaryRole()
+                ? "leads to a primary that a failover has replaced"
+                : "says that it is a replica now";
+    }
+
+    private void logOutage(AcceptedPrimary before, long nowNanos) {
+        if (before.primary() == null && accepted.primary() == null && nowNanos - startedAtNanos < STARTUP_GRACE_NANOS) {
+            return;
+        }
+        NodeProbe probe = accepted.primary() == null ? null : members.get(accepted.primary());
+        boolean reachable =
+                !accepted.demoted() && probe != null && probe.state().isReachablePrimary();
+        long lastReachableNanos = before.primary() == null ? startedAtNanos : before.verifiedAtNanos();
+        OutageLogPolicy.Line line =
+                outageLog.update(reachable, lastReachableNanos, () -> describeOutage(probe), nowNanos);
+        if (line != null && line.warning()) {
+            LOG.warn("Shard {} {}", name, line.text());
+        } else if (line != null) {
+            LOG.info("Shard {} {}", name, line.text());
+        }
+    }
+
+    /** Why there is no primary that answers, in words that follow the shard's name. */
+    private String describeOutage(@Nullable NodeProbe primary) {
+        if (accepted.primary() == null) {
+            return "has no primary yet, and calls to it wait: "
+                    + diagnosis.get().toException().getMessage();
+        }
+        String noSuccessor = "; no other has taken over";
+        if (accepted.demoted()) {
+            return "has no primary: " + accepted.primary() + " " + demotionReason() + noSuccessor
+                    + ", and calls to it wait";
+        }
+        Problem problem = primary == null ? null : primary.problem();
+        String reason = problem == null ? "it is not asked any more" : problem.text();
+        return "has a primary that does not answer, " + accepted.primary() + ": " + reason + noSuccessor;
+    }
+
+    /** Polls a member at once, and all members if it is the primary. */
+    void suspect(NodeAddress address, String reason, long nowNanos) {
+        LOG.debug("{}: {} is suspected: {}", name, address, reason);
+        NodeProbe probe = members.get(address);
+        if (probe != null) {
+            probe.suspect(nowNanos);
+        }
+        if (address.equals(accepted.primary())) {
+            members.values().forEach(other -> other.suspect(nowNanos));
+        }
+    }
+
+    /** Follows the primary to a new address. The map leads from old addresses to new ones. */
+    void applyAddressChanges(Map<NodeAddress, NodeAddress> newAddressByOld) {
+        NodeAddress before = accepted.primary();
+        NodeAddress after = before == null ? null : newAddressByOld.get(before);
+        if (after != null && !after.equals(before)) {
+            LOG.info("Shard {}: {} is reached as {} now", name, before, after);
+            accepted = accepted.withAddress(after);
+        }
+    }
+
+    /** Whether every probe had the time to connect once. */
+    boolean hasConnectTimeoutElapsed(long nowNanos) {
+        return nowNanos - startedAtNanos >= context.connectTimeoutNanos();
+    }
+
+    /** Whether every probe had the time to connect also from a JVM that has just started. */
+    boolean hasStartupGraceElapsed(long nowNanos) {
+        return nowNanos - startedAtNanos >= STARTUP_GRACE_NANOS;
+    }
+
+    /** The primary that was verified last, demoted or not; null before the first. */
+    @Nullable
+    NodeAddress acceptedAddress() {
+        return accepted.primary();
+    }
+
+    boolean isVerified() {
+        return accepted.writableAddress() != null;
+    }
+
+    Shard toShard(List<SlotRange> slots) {
+        NodeAddress primary = accepted.writableAddress();
+        NodeProbe probe = primary == null ? null : members.get(primary);
+        // One process may be listed under two addresses, a name and an IP: it is one copy of the data
+        Set<String> seenRunIds = new HashSet<>();
+        Node primaryNode = probe == null ? null : probe.node();
+        if (primaryNode != null && primaryNode.runId() != null) {
+            seenRunIds.add(
+                    primaryNode.runId()); // even if unreachable: once demoted, it must not confirm its own last writes
+        }
+        ReplicationInfo primaryInfo = primaryNode == null || !primaryNode.reachable() ? null : primaryNode.info();
+        List<Node> replicas = members.values().stream()
+                .filter(other -> other != probe)
+                .map(other -> foreignServers.isForeign(other.address())
+                        ? ForeignServerDetector.unreachableReplica(other.address())
+                        : withAddressHint(other, nodeUnlessDuplicate(other, seenRunIds), primaryInfo))
+                .filter(Objects::nonNull)
+                .sorted(Comparator.comparing(Node::address))
+                .toList();
+        return new Shard(
+                name,
+                slots,
+                accepted.epoch(),
+                probe == null ? null : withAddressHint(probe, primaryNode, null),
+                replicas);
+    }
+
+    private @Nullable Node withAddressHint(
+            NodeProbe probe, @Nullable Node node, @Nullable ReplicationInfo primaryInfo) {
+        return node == null || !probe.wasNeverReached()
+                ? node
+                : AnnouncedAddress.withAddressHint(node, primaryInfo, context.deployment());
+    }
+
+    /** The node, or null if it is reachable and its run ID is already in {@code seenRunIds}. */
+    private static @Nullable Node nodeUnlessDuplicate(NodeProbe probe, Set<String> seenRunIds) {
+        Node node = probe.node();
+        boolean duplicate = node.reachable() && node.runId() != null && !seenRunIds.add(node.runId());
+        return duplicate ? null : node;
+    }
+}

@@ -1,0 +1,485 @@
+package dev.lockstep.topology.internal.observe;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.FailoverTiming;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
+import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.connect.Problem;
+import dev.lockstep.topology.internal.decide.AnnouncedAddress;
+import dev.lockstep.topology.internal.decide.IsolationDetector;
+import dev.lockstep.topology.internal.decide.NamedPrimary;
+import dev.lockstep.topology.internal.decide.PrimaryDecision;
+import dev.lockstep.topology.internal.probe.NodeProbe;
+import dev.lockstep.topology.internal.probe.ProbeContext;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks the only shard of a Sentinel group or a standalone deployment.
+ *
+ * <p>Each {@link #poll} polls the sentinels, if any, keeps one probe (a polling connection) per data node, and lets the {@link ShardTracker}
+ * choose the primary. Without sentinels it also follows the seeds (the addresses in the user's URI), which DNS or a load balancer may
+ * repoint to another server.
+ *
+ * <p>A <em>hidden</em> replica is one that the primary lists, but that this process has never reached.
+ */
+final class SingleShard implements Shards {
+
+    private static final long HIDDEN_REPLICA_RETENTION_NANOS =
+            Duration.ofMinutes(1).toNanos();
+    private static final long MAX_SENTINEL_OUTAGE_POLL_NANOS =
+            Duration.ofSeconds(1).toNanos();
+    private static final long MIN_SENTINEL_OUTAGE_POLL_NANOS =
+            Duration.ofMillis(200).toNanos();
+
+    private final ProbeContext context;
+    private final @Nullable SentinelGroup sentinels;
+    private final NodeProbes nodes;
+    private final ShardTracker tracker;
+    private final AddressMoveDetector moveDetector;
+    private final SeedReconnector seedReconnector;
+    /** The run id of the process that answered last at each address. */
+    private final Map<NodeAddress, String> runIdByAddress = new HashMap<>();
+
+    /** The replication ID of the reachable standalone primary; empty while there is none. */
+    private String primaryHistory = "";
+
+    /** When the primary last listed each hidden replica. It stays a member for a while, or its failure would go unnoticed. */
+    private final Map<NodeAddress, Long> hiddenReplicaListedAtNanos = new HashMap<>();
+
+    private @Nullable IsolationDetector isolation;
+    private @Nullable NodeAddress isolatedPrimary;
+
+    SingleShard(ProbeContext context) {
+        this.context = context;
+        this.nodes = new NodeProbes(context);
+        Deployment deployment = context.deployment();
+        this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context) : null;
+        String name = deployment.primaryName();
+        this.tracker =
+                new ShardTracker(name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis);
+        this.moveDetector = new AddressMoveDetector(context, this::onBetterPrimary);
+        this.seedReconnector = new SeedReconnector(context, nodes);
+    }
+
+    @Override
+    public long poll(long nowNanos) {
+        long dueNanos = sentinels == null ? Long.MAX_VALUE : sentinels.poll(nowNanos, sentinelIntervalNanos(nowNanos));
+        updateProbes(nowNanos);
+        returnToSeed();
+        updateAliases();
+        tracker.setMembers(nodes.all().stream()
+                .filter(probe -> context.aliases().canonical(probe.address()).equals(probe.address()))
+                .toList());
+        dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
+        for (NodeProbe probe : nodes.all()) {
+            if (isSeed(probe) && !tracker.members().contains(probe)) {
+                dueNanos = Math.min(
+                        dueNanos,
+                        probe.poll(
+                                nowNanos,
+                                context.healthyIntervalNanos(),
+                                tracker.isFailoverSuspected())); // an alias now, but it may move
+            }
+        }
+        boolean newSentinelGroup = sentinels != null && sentinels.isNewGroup();
+        boolean primaryUnflagged = sentinels != null && sentinels.isPrimaryUnflagged();
+        boolean primaryChanged = tracker.decidePrimary(
+                namedPrimaries(),
+                reporterCount(),
+                newSentinelGroup,
+                primaryUnflagged,
+                isDiscoveryComplete(nowNanos),
+                nowNanos);
+        if (sentinels != null && tracker.acceptedAddress() != null && !tracker.isFailoverSuspected()) {
+            sentinels.trustSentinelsNaming(tracker.acceptedAddress());
+        }
+        if (sentinels != null) {
+            detectIsolation(sentinels, nowNanos);
+        }
+        dueNanos = Math.min(dueNanos, nodes.redial(this::shouldRedialSeed, nowNanos));
+        NodeProbe primary = standaloneClientPrimary();
+        if (primary != null) {
+            dueNanos = Math.min(dueNanos, seedReconnector.poll(primary, nowNanos));
+        }
+        if (primary != null && isSeed(primary)) {
+            dueNanos = Math.min(dueNanos, moveDetector.poll(primary, nowNanos));
+        }
+        return primaryChanged ? nowNanos : dueNanos;
+    }
+
+    /** Checks whether the primary may have been replaced behind a network partition. While it is unreachable, the last result stands. */
+    private void detectIsolation(SentinelGroup group, long nowNanos) {
+        NodeProbe primary = nodes.get(tracker.acceptedAddress());
+        if (primary == null) {
+            return;
+        }
+        if (isolation == null || !isolation.primary.equals(primary.address())) {
+            isolation = new IsolationDetector(primary.address(), nowNanos);
+            isolatedPrimary = null;
+        }
+        ReplicationInfo info = primary.info();
+        FailoverTiming timing = group.failoverTiming();
+        if (tracker.hasReachablePrimary() && info != null && timing != null) {
+            boolean isolated = isolation.update(
+                    group.confirmedAtNanos(primary.address()),
+                    replicaLag(group.candidates(), primary, info),
+                    timing.detectionTimeout(),
+                    nowNanos);
+            isolatedPrimary = isolated ? primary.address() : null;
+        }
+    }
+
+    /**
+     * The longest time since a promotable replica was known to be a replica, from its own reply or its acknowledgement to the primary; null
+     * if that is unknown for any.
+     */
+    private @Nullable Duration replicaLag(Set<NodeAddress> candidates, NodeProbe primary, ReplicationInfo info) {
+        long maxLagSeconds = 0;
+        for (NodeProbe probe : tracker.members()) {
+            if (probe != primary
+                    && candidates.contains(probe.address())
+                    && !probe.state().isReachableReplica()) {
+                OptionalLong lag = info.replicas().stream()
+                        .filter(replica -> replica.online()
+                                && context.aliases()
+                                        .canonical(replica.address())
+                                        .equals(probe.address()))
+                        .mapToLong(ReplicationInfo.AttachedReplica::lagSeconds)
+                        .min();
+                if (lag.isEmpty() || probe.state().isReachablePrimary()) {
+                    return null;
+                }
+                maxLagSeconds = Math.max(maxLagSeconds, lag.getAsLong());
+            }
+        }
+        return Duration.ofSeconds(maxLagSeconds);
+    }
+
+    @Override
+    public @Nullable NodeAddress isolatedPrimary() {
+        return isolatedPrimary;
+    }
+
+    /** The reachable primary, if this watcher serves a client of a standalone deployment; else null. */
+    private @Nullable NodeProbe standaloneClientPrimary() {
+        return sentinels == null && context.schedule().countsConnections() && tracker.hasReachablePrimary()
+                ? nodes.get(tracker.acceptedAddress())
+                : null;
+    }
+
+    private void returnToSeed() {
+        NodeProbe primary = standaloneClientPrimary();
+        NodeAddress seed = primary == null ? null : seedReconnector.seedToReturnTo(primary);
+        if (primary != null && seed != null) {
+            tracker.applyAddressChanges(Map.of(primary.address(), seed));
+            nodes.forget(primary::equals); // or it would take over whenever the seed's connection is cut
+        }
+    }
+
+    private void onBetterPrimary(AddressMoveDetector.ObservedServer better) {
+        NodeAddress address = tracker.acceptedAddress();
+        ReplicationInfo info = better.status().info();
+        long nowNanos = context.nanoClock().getAsLong();
+        if (address != null) {
+            if (info != null) {
+                tracker.seekPrimary(info, nowNanos);
+            }
+            nodes.onConnectionMismatch(address, true, nowNanos);
+        }
+    }
+
+    /** Sentinels are polled less often than nodes: a poll is five commands, and their events announce most changes anyway. */
+    private long sentinelIntervalNanos(long nowNanos) {
+        if (!tracker.isFailoverSuspected()) {
+            return context.schedule().sentinelIntervalNanos();
+        }
+        long nodeIntervalNanos = tracker.members().stream()
+                .mapToLong(probe -> tracker.outageIntervalNanos(probe, nowNanos))
+                .min()
+                .orElse(0);
+        return Math.min(
+                MAX_SENTINEL_OUTAGE_POLL_NANOS, Math.max(MIN_SENTINEL_OUTAGE_POLL_NANOS, 2 * nodeIntervalNanos));
+    }
+
+    private boolean isSeed(NodeProbe probe) {
+        return context.isSeed(probe.address());
+    }
+
+    /** Whether a seed answers, but not as the primary that is missing. A new connection may find that primary. */
+    private boolean shouldRedialSeed(NodeProbe probe) {
+        boolean undecided = tracker.acceptedAddress() == null && probe.state().hasPrimaryRole();
+        return isSeed(probe) && probe.isReachable() && !tracker.hasReachablePrimary() && !undecided;
+    }
+
+    /** Whether a seed belongs to a Redis Cluster, and none has served as a single server. */
+    boolean isSeedClusterNode() {
+        return tracker.acceptedAddress() == null
+                && nodes.all().stream().anyMatch(probe -> isSeed(probe) && probe.isClusterNode());
+    }
+
+    void introduceSentinel(NodeAddress address, long nowNanos) {
+        if (sentinels != null) {
+            sentinels.introduce(address, nowNanos);
+        }
+    }
+
+    void close() {
+        nodes.close();
+    }
+
+    @Override
+    public void onConnectionMismatch(
+            NodeAddress address, @Nullable ReplicationInfo info, boolean addressMoved, long nowNanos) {
+        boolean isSuccessor = info != null && tracker.acceptIfSuccessor(address, info, nowNanos);
+        if (!isSuccessor
+                && info != null
+                && tracker.hasReachablePrimary()
+                && address.equals(tracker.acceptedAddress())) {
+            moveDetector.checkOtherConnection(address, info);
+        }
+        nodes.onConnectionMismatch(address, isSuccessor || addressMoved, nowNanos);
+    }
+
+    @Override
+    public Map<Promise, String> unkeptPromises() {
+        return tracker.unkeptPromises();
+    }
+
+    /** Treats addresses that answer with one run id, such as a host name and an IP address, as one node. */
+    private void updateAliases() {
+        Map<String, NodeAddress> canonicalByRunId = new HashMap<>();
+        Set<NodeAddress> listedBySentinels = sentinels == null ? Set.of() : sentinels.dataNodes();
+        for (NodeProbe probe : nodes.all()) {
+            String runId = probe.runId();
+            if (runId == null || probe.isDisconnected()) {
+                runIdByAddress.remove(probe.address());
+            } else {
+                runIdByAddress.put(probe.address(), runId);
+                canonicalByRunId.merge(
+                        runId, probe.address(), (one, other) -> chooseCanonical(one, other, listedBySentinels));
+            }
+        }
+        runIdByAddress.values().retainAll(canonicalByRunId.keySet());
+        Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
+        runIdByAddress.forEach((address, runId) -> {
+            NodeAddress canonical = canonicalByRunId.get(runId);
+            if (canonical != null && !canonical.equals(address)) {
+                aliases.put(address, canonical);
+            }
+        });
+        context.aliases().replaceAll(aliases);
+    }
+
+    /** Chooses the canonical address of a node. It must be stable, since a change would look like a failover. */
+    private NodeAddress chooseCanonical(NodeAddress one, NodeAddress other, Set<NodeAddress> listedBySentinels) {
+        if (one.equals(tracker.acceptedAddress()) || other.equals(tracker.acceptedAddress())) {
+            return one.equals(tracker.acceptedAddress()) ? one : other;
+        }
+        if (listedBySentinels.contains(one) != listedBySentinels.contains(other)) {
+            return listedBySentinels.contains(one) ? one : other;
+        }
+        NodeAddress first = context.deployment().seeds().get(0); // a later seed may be an endpoint for reads
+        if (one.equals(first) || other.equals(first)) {
+            return first;
+        }
+        return one.compareTo(other) < 0 ? one : other;
+    }
+
+    private void updateProbes(long nowNanos) {
+        Set<NodeAddress> listed = new HashSet<>();
+        boolean authoritative;
+        NodeProbe primary = nodes.get(tracker.acceptedAddress());
+        if (sentinels != null) {
+            listed.addAll(sentinels.dataNodes());
+            authoritative = !listed.isEmpty();
+        } else {
+            listed.addAll(context.deployment().seeds());
+            authoritative = primary != null && primary.state().isReachablePrimary();
+        }
+        if (tracker.acceptedAddress() != null) {
+            listed.add(tracker.acceptedAddress());
+        }
+        ReplicationInfo info = primary == null ? null : primary.info();
+        String currentHistory = sentinels == null && authoritative && info != null
+                ? info.position().history()
+                : "";
+        if (!currentHistory.isEmpty() && !currentHistory.equals(primaryHistory)) {
+            hiddenReplicaListedAtNanos.clear();
+            nodes.forget(
+                    NodeProbe::wasNeverReached); // one of these hidden nodes may be the primary itself, and is not down
+        }
+        primaryHistory = currentHistory;
+        if (info != null) {
+            for (ReplicationInfo.AttachedReplica replica : info.replicas()) {
+                listed.add(replica.address());
+                NodeProbe probe = nodes.get(replica.address());
+                if (sentinels == null && probe != null && probe.wasNeverReached()) {
+                    hiddenReplicaListedAtNanos.put(replica.address(), nowNanos);
+                }
+            }
+            hiddenReplicaListedAtNanos
+                    .values()
+                    .removeIf(listedAtNanos -> nowNanos - listedAtNanos > HIDDEN_REPLICA_RETENTION_NANOS);
+            listed.addAll(hiddenReplicaListedAtNanos.keySet());
+            if (info.primary() != null) {
+                listed.add(info.primary());
+            }
+        }
+        Set<NodeAddress> probed =
+                listed.stream().map(context.aliases()::canonical).collect(Collectors.toCollection(HashSet::new));
+        if (sentinels == null) {
+            probed.addAll(context.deployment().seeds());
+        }
+        nodes.updateMembers(probed, authoritative, nowNanos);
+        Set<NodeAddress> listedBySentinels = sentinels == null ? Set.of() : sentinels.dataNodes();
+        for (NodeProbe probe : nodes.all()) {
+            boolean priorityZero = sentinels != null && sentinels.wouldNeverPromote(probe.address());
+            boolean isRealServer = listedBySentinels.contains(probe.address()) || probe.info() != null;
+            probe.setPromotable(!priorityZero && isRealServer);
+        }
+    }
+
+    private List<NamedPrimary> namedPrimaries() {
+        return sentinels == null ? List.of(new NamedPrimary(likeliestPrimarySeed(), 0)) : sentinels.namedPrimaries();
+    }
+
+    /** Prefers the seed with more replicas, then the higher offset, because a restarted former primary also reports the primary role. */
+    private NodeAddress likeliestPrimarySeed() {
+        List<NodeAddress> seeds = context.deployment().seeds();
+        if (seeds.size() == 1) {
+            return seeds.get(0);
+        }
+        NodeAddress accepted = tracker.acceptedAddress();
+        if (accepted != null) {
+            return accepted; // from now on, only replication IDs can identify a successor
+        }
+        if (context.firstSeedWrites()) {
+            return context.aliases().canonical(seeds.get(0));
+        }
+        Comparator<ReplicationInfo> byReplicasThenOffset = Comparator.<ReplicationInfo>comparingInt(
+                        info -> info.replicas().size())
+                .thenComparingLong(info -> info.position().offset());
+        NodeAddress bestSeed = null;
+        ReplicationInfo best = null;
+        for (NodeAddress seed : seeds) {
+            NodeAddress canonical = context.aliases().canonical(seed);
+            NodeProbe probe = nodes.get(canonical);
+            boolean primary = probe != null && probe.state().isReachablePrimary();
+            ReplicationInfo info = probe != null && primary ? probe.info() : null;
+            if (primary && bestSeed == null) {
+                bestSeed = canonical; // it may show no history
+            }
+            if (info != null && (best == null || byReplicasThenOffset.compare(info, best) > 0)) {
+                bestSeed = canonical;
+                best = info;
+            }
+        }
+        return bestSeed == null ? seeds.get(0) : bestSeed;
+    }
+
+    /** How many sources name the primary: the sentinels, or else just the URI. */
+    private int reporterCount() {
+        return sentinels == null ? 1 : sentinels.sentinelCount();
+    }
+
+    private boolean isDiscoveryComplete(long nowNanos) {
+        boolean connectTimeoutElapsed = tracker.hasConnectTimeoutElapsed(nowNanos);
+        if (sentinels == null) {
+            return (connectTimeoutElapsed || nodes.allAttempted())
+                    && (tracker.hasStartupGraceElapsed(nowNanos) || !awaitsSlowSeed());
+        }
+        boolean enough =
+                sentinels.namedPrimaries().size() >= context.deployment().minimumSentinels();
+        return enough && (connectTimeoutElapsed || (sentinels.allAttempted() && nodes.allAttempted()));
+    }
+
+    /** A slow seed may be the real primary, unless another seed is a primary with replicas. */
+    private boolean awaitsSlowSeed() {
+        if (context.firstSeedWrites()) {
+            return false;
+        }
+        boolean slow = false;
+        for (NodeAddress seed : context.deployment().seeds()) {
+            NodeProbe probe = nodes.get(context.aliases().canonical(seed));
+            ReplicationInfo info = probe == null ? null : probe.info();
+            Problem problem = probe == null ? null : probe.problem();
+            if (info != null
+                    && info.role() == Role.PRIMARY
+                    && problem == null
+                    && !info.replicas().isEmpty()) {
+                return false;
+            }
+            slow |= problem == null ? probe == null : !problem.permanent();
+        }
+        return slow;
+    }
+
+    @Override
+    public void suspect(NodeAddress address, String reason, long nowNanos) {
+        tracker.suspect(address, reason, nowNanos);
+        if (sentinels != null && address.equals(tracker.acceptedAddress())) {
+            sentinels.pollNow();
+        }
+    }
+
+    @Override
+    public List<Shard> shards() {
+        Shard shard = tracker.toShard(List.of(SlotRange.ALL));
+        if (hiddenReplicaListedAtNanos.isEmpty() || !tracker.hasReachablePrimary()) {
+            return List.of(shard);
+        }
+        List<Node> replicas =
+                shard.replicas().stream().map(this::withUnlistedProblem).toList();
+        return List.of(new Shard(shard.name(), shard.slots(), shard.epoch(), shard.primary(), replicas));
+    }
+
+    /** Marks a hidden replica as gone only after a delay: it may have been promoted, and the seed may be about to move to it. */
+    private Node withUnlistedProblem(Node replica) {
+        Long listedAtNanos = hiddenReplicaListedAtNanos.get(replica.address());
+        boolean gone = listedAtNanos != null
+                && context.nanoClock().getAsLong() - listedAtNanos > PrimaryDecision.GRACE_PERIOD_NANOS;
+        return gone && !replica.reachable()
+                ? AnnouncedAddress.withProblem(
+                        replica, ProblemCause.OTHER, "its primary has not listed it for more than 10 s")
+                : replica;
+    }
+
+    @Override
+    public boolean isVerified(long nowNanos) {
+        return tracker.isVerified();
+    }
+
+    @Override
+    public Diagnosis diagnosis() {
+        return new Diagnosis(
+                context.deployment(),
+                sentinels == null ? List.of() : List.copyOf(sentinels.probes()),
+                List.copyOf(nodes.all()));
+    }
+
+    @Override
+    public List<SentinelView> sentinels() {
+        return sentinels == null ? List.of() : sentinels.views();
+    }
+
+    @Override
+    public @Nullable FailoverTiming failoverTiming() {
+        return sentinels == null ? null : sentinels.failoverTiming();
+    }
+}

@@ -1,0 +1,255 @@
+package dev.lockstep.topology.internal.observe;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.FailoverTiming;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.probe.ProbeContext;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The state and logic of a {@link TopologyWatcher}, without its thread. Each cycle polls the servers, decides on the primaries, and
+ * publishes a {@link Topology}. Topology version 0 means that no primary has been verified yet.
+ *
+ * <p>Only the watcher's thread may call {@link #runCycle} and {@link #diagnosis}. The other methods are thread-safe.
+ */
+public final class TopologyTracker {
+
+    private static final Logger LOG = LoggerFactory.getLogger(TopologyWatcher.class);
+    /** Rate-limits the polling of suspects: redirected clients report thousands per second. */
+    private static final long SUSPECT_POLL_INTERVAL_NANOS = Duration.ofMillis(2).toNanos();
+
+    /** Receives the result of each cycle, on the watcher's thread. */
+    public interface Listener {
+        /** No primary has ever been verified. */
+        default void onUnverified(Diagnosis diagnosis) {}
+
+        /** The versions differ if more than offsets has changed. */
+        void onVerified(Topology before, Topology after);
+    }
+
+    private final Listener listener;
+    private final ConnectionMismatchTracker mismatches = new ConnectionMismatchTracker();
+    /** The nodes that callers suspect of having changed or failed, and that are to be polled at once. */
+    private final Map<NodeAddress, String> reasonBySuspect = new ConcurrentHashMap<>();
+
+    /** How many new connections have reached an unexpected primary, and are not yet reflected in the published topology. */
+    private final AtomicInteger unpublishedPrimaryMismatches = new AtomicInteger();
+
+    /** How many of those have been passed to {@link #shards}. */
+    private int processedPrimaryMismatches;
+
+    private volatile ProbeContext context;
+    private Shards shards;
+    private long suspectsPolledAtNanos;
+    private boolean suspectsEverPolled;
+    private TopologyStructure structure;
+
+    private volatile Topology current;
+    private volatile Topology unverified;
+    private volatile List<SentinelView> sentinels = List.of();
+    private volatile @Nullable FailoverTiming failoverTiming;
+    private volatile @Nullable NodeAddress isolatedPrimary;
+
+    public TopologyTracker(ProbeContext context, Listener listener) {
+        this.context = context;
+        this.listener = listener;
+        this.shards = Shards.of(context);
+        this.current = new Topology(0, shards.shards());
+        this.unverified = current;
+        this.structure = TopologyStructure.of(current.shards());
+    }
+
+    public Topology current() {
+        return current;
+    }
+
+    public Topology currentOrUnverified() {
+        return current.version() == 0 ? unverified : current;
+    }
+
+    public List<SentinelView> sentinels() {
+        return sentinels;
+    }
+
+    public @Nullable FailoverTiming failoverTiming() {
+        return failoverTiming;
+    }
+
+    public @Nullable NodeAddress isolatedPrimary() {
+        return isolatedPrimary;
+    }
+
+    public Diagnosis diagnosis() {
+        return shards.diagnosis();
+    }
+
+    public void suspect(NodeAddress node, String reason) {
+        if (reasonBySuspect.put(node, reason) == null) {
+            context.executor().execute(() -> {}); // wakes the loop, which polls the suspects
+        }
+    }
+
+    /** Adds a sentinel or cluster node as a starting point of discovery, unless a primary is verified already. */
+    public void bootstrapFrom(NodeAddress address) {
+        context.executor().execute(() -> {
+            if (current.version() > 0) {
+                return;
+            }
+            if (shards instanceof SingleShard single) {
+                if (context.deployment().mode() == Deployment.Mode.SENTINEL) {
+                    single.introduceSentinel(address, nowNanos());
+                    return;
+                }
+                switchToCluster(single);
+            }
+            suspect(address, "no seed answers");
+        });
+    }
+
+    /** Polls the node at once if an INFO that a caller has read contradicts the topology. */
+    public void onReplicationInfo(NodeAddress node, ReplicationInfo reported) {
+        Node known = find(node);
+        ReplicationInfo info = known == null ? null : known.info();
+        if (known == null || info == null) {
+            return;
+        }
+        boolean differs = info.role() != reported.role()
+                || !info.position().history().equals(reported.position().history())
+                || info.linkUp() != reported.linkUp()
+                || !known.reachable();
+        if (differs) {
+            suspect(
+                    node,
+                    "somebody saw it as " + reported.role() + " of history "
+                            + reported.position().brief());
+        }
+    }
+
+    /** Records which server a caller's new connection has reached, to detect that an address has moved. */
+    public void onNewConnection(
+            NodeAddress address, boolean reachedExpectedServer, @Nullable ReplicationInfo reported) {
+        if (reachedExpectedServer) {
+            mismatches.recordMatch(address);
+        } else {
+            boolean addressMoved = mismatches.recordMismatch(address, nowNanos());
+            int primaryMismatches = reported != null && reported.role() == Role.PRIMARY ? 1 : 0;
+            unpublishedPrimaryMismatches.addAndGet(primaryMismatches);
+            context.executor().execute(() -> {
+                processedPrimaryMismatches += primaryMismatches;
+                shards.onConnectionMismatch(address, reported, addressMoved, nowNanos());
+            });
+        }
+    }
+
+    public boolean hasUnpublishedPrimaryMismatch() {
+        return unpublishedPrimaryMismatches.get() > 0;
+    }
+
+    private long nowNanos() {
+        return context.nanoClock().getAsLong();
+    }
+
+    private @Nullable Node find(NodeAddress address) {
+        for (Shard shard : current.shards()) {
+            if (shard.primary() != null && shard.primary().address().equals(address)) {
+                return shard.primary();
+            }
+            for (Node replica : shard.replicas()) {
+                if (replica.address().equals(address)) {
+                    return replica;
+                }
+            }
+        }
+        return null;
+    }
+
+    /** Runs one cycle, and returns the nanoseconds until the next. */
+    public long runCycle(boolean hasEvents) {
+        long nowNanos = nowNanos();
+        return Math.max(0, context.schedule().runCycle(this::runFullCycle, hasEvents, nowNanos) - nowNanos);
+    }
+
+    private long runFullCycle(long nowNanos) {
+        if (shards instanceof SingleShard single && single.isSeedClusterNode() && !context.isStrict()) {
+            switchToCluster(single);
+        }
+        long dueNanos = shards.poll(nowNanos);
+        publish(nowNanos);
+        unpublishedPrimaryMismatches.addAndGet(-processedPrimaryMismatches);
+        processedPrimaryMismatches = 0;
+        return Math.min(dueNanos, pollSuspects(nowNanos));
+    }
+
+    private void switchToCluster(SingleShard single) {
+        ProbeContext before = context;
+        LOG.info("{} is a Redis Cluster, and is used as one", before.deployment());
+        single.close();
+        before.aliases().replaceAll(Map.of());
+        context = before.asCluster();
+        shards = Shards.of(context);
+    }
+
+    /** Has the suspects probed. Returns when to call again; a node that is suspected before then waits for that round. */
+    private long pollSuspects(long nowNanos) {
+        if (reasonBySuspect.isEmpty()) {
+            return Long.MAX_VALUE;
+        }
+        long nextRoundNanos = suspectsPolledAtNanos + SUSPECT_POLL_INTERVAL_NANOS;
+        if (suspectsEverPolled && nowNanos < nextRoundNanos) {
+            return nextRoundNanos;
+        }
+        suspectsEverPolled = true;
+        suspectsPolledAtNanos = nowNanos;
+        for (NodeAddress node : List.copyOf(reasonBySuspect.keySet())) {
+            String reason = reasonBySuspect.remove(node);
+            if (reason != null) {
+                shards.suspect(node, reason, nowNanos);
+            }
+        }
+        return nowNanos;
+    }
+
+    private void publish(long nowNanos) {
+        sentinels = shards.sentinels();
+        failoverTiming = shards.failoverTiming();
+        Topology before = current;
+        List<Shard> latestShards = shards.shards();
+        TopologyStructure newStructure = TopologyStructure.of(latestShards);
+        Map<Promise, String> unkept = shards.unkeptPromises();
+        if (before.version() == 0 && !shards.isVerified(nowNanos)) {
+            unverified = new Topology(0, latestShards);
+            listener.onUnverified(shards.diagnosis());
+            return;
+        }
+        boolean changed = !newStructure.equals(structure)
+                || !unkept.equals(before.unkeptPromises())
+                || !Objects.equals(isolatedPrimary, shards.isolatedPrimary());
+        if (!unkept.equals(before.unkeptPromises())) {
+            LOG.debug("{}: unsupported guarantees are now {}", context.deployment(), unkept);
+        }
+        if (!Objects.equals(isolatedPrimary, shards.isolatedPrimary())) {
+            LOG.debug("Isolated primary changed from {} to {}", isolatedPrimary, shards.isolatedPrimary());
+        }
+        isolatedPrimary = shards.isolatedPrimary();
+        Topology after = new Topology(before.version() + (changed ? 1 : 0), latestShards, unkept);
+        current = after;
+        structure = newStructure;
+        listener.onVerified(before, after);
+    }
+}

@@ -1,0 +1,30 @@
+package dev.lockstep.watch.internal.alarm;
+
+import java.io.IOException;
+
+/** Thrown if a webhook or command did not accept an alarm message. The text contains no secrets. */
+final class DeliveryException extends IOException {
+
+    private static final long serialVersionUID = 1;
+
+    /** Whether the receiver rejected this particular message, and so may accept another. */
+    final boolean refused;
+
+    /** The delay that the receiver has requested before the next attempt. */
+    final long pauseMillis;
+
+    private DeliveryException(String message, boolean refused, long pauseMillis) {
+        super(message);
+        this.refused = refused;
+        this.pauseMillis = pauseMillis;
+    }
+
+    static DeliveryException refused(String message) {
+        return new DeliveryException(message, true, 0);
+    }
+
+    /** The receiver is unreachable or overloaded, and would accept no other message either. */
+    static DeliveryException unavailable(String message, long pauseMillis) {
+        return new DeliveryException(message, false, pauseMillis);
+    }
+}

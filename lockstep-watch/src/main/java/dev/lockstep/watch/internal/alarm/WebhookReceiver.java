@@ -1,0 +1,230 @@
+package dev.lockstep.watch.internal.alarm;
+
+import dev.lockstep.topology.SecretFile;
+import dev.lockstep.topology.TypedPath;
+import dev.lockstep.watch.internal.io.Http;
+import dev.lockstep.watch.internal.io.HttpProxy;
+import dev.lockstep.watch.internal.io.Json;
+import dev.lockstep.watch.internal.io.UrlCredentials;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Posts alarms to a URL, in the format of one service. Secret files are re-read for each request, and error messages never contain a
+ * secret.
+ */
+public final class WebhookReceiver implements AlarmReceiver {
+
+    private static final Pattern OPTION_SEPARATOR = Pattern.compile(",\\s*(?=secret=|header=|[\\w-]+=(?:file|env):)");
+    private static final Pattern HEADER = Pattern.compile("([\\w-]+): *([!-~][ -~]*)");
+
+    /** Parts of the URL of this length or more are redacted from error messages. A shorter one is a word such as "send". */
+    private static final int MIN_TOKEN_LENGTH = 6;
+
+    private final AlarmFormat format;
+    private final Supplier<String> url;
+    private final @Nullable Supplier<String> secret;
+    private final List<Supplier<String>> headers;
+    private final Map<String, String> proxyEnvironment;
+    private final String name;
+
+    /** The settings of one request, with the current values of the secrets. */
+    private record Target(
+            URI uri,
+            @Nullable String secret,
+            Map<String, String> headers,
+            @Nullable HttpProxy proxy,
+            List<String> secretsToRedact) {}
+
+    private WebhookReceiver(
+            AlarmFormat format,
+            Supplier<String> url,
+            @Nullable Supplier<String> secret,
+            List<Supplier<String>> headers,
+            Map<String, String> proxyEnvironment) {
+        this.format = format;
+        this.url = url;
+        this.secret = secret;
+        this.headers = headers;
+        this.proxyEnvironment = proxyEnvironment;
+        this.name = format.optionName() + " " + resolveTarget().uri.getRawAuthority();
+    }
+
+    /** The receiver of {@code --alarm-url}. For compatibility it ignores the environment's proxy, which may not reach it. */
+    public static WebhookReceiver plain(String url) {
+        return new WebhookReceiver(AlarmFormat.JSON, () -> url, null, List.of(), Map.of());
+    }
+
+    /** Reads {@code FORM=ADDRESS[,secret=SOURCE][,header=SOURCE]...}. */
+    public static WebhookReceiver parse(String text, Map<String, String> environment) {
+        String[] parts = OPTION_SEPARATOR.split(text.strip(), -1);
+        String[] formatAndAddress = parts[0].split("=", 2);
+        AlarmFormat format = Arrays.stream(AlarmFormat.values())
+                .filter(each ->
+                        formatAndAddress.length == 2 && each.optionName().equalsIgnoreCase(formatAndAddress[0]))
+                .findFirst()
+                .orElseThrow(() ->
+                        new IllegalArgumentException("--alarm begins with no form. Expected FORM=URL, with one of "
+                                + String.join(
+                                        ", ",
+                                        Arrays.stream(AlarmFormat.values())
+                                                .map(AlarmFormat::optionName)
+                                                .toList())));
+        String option = "--alarm " + format.optionName();
+        boolean takesSecret = List.of(AlarmFormat.DINGTALK, AlarmFormat.FEISHU, AlarmFormat.PAGERDUTY)
+                .contains(format);
+        Supplier<String> secret = null;
+        List<Supplier<String>> headers = new ArrayList<>();
+        for (int i = 1; i < parts.length; i++) {
+            String[] part = parts[i].split("=", 2);
+            if (part[0].equals("header")) {
+                headers.add(secretSource(option + ": header", part[1], environment));
+            } else if (part[0].equals("secret") && takesSecret && secret == null) {
+                secret = secretSource(option + ": secret", part[1], environment);
+            } else {
+                throw new IllegalArgumentException(option + " has " + part[0] + "= after its address. Expected "
+                        + (takesSecret ? "one secret=, and " : "only ") + "header=");
+            }
+        }
+        if (format == AlarmFormat.PAGERDUTY && secret == null) {
+            throw new IllegalArgumentException(
+                    option + " lacks the integration key. Add ,secret=file:PATH or ,secret=env:NAME");
+        }
+        Supplier<String> url = formatAndAddress[1].matches("(?s)(file|env):.*")
+                ? secretSource(option + ":", formatAndAddress[1], environment)
+                : () -> formatAndAddress[1];
+        return new WebhookReceiver(format, url, secret, headers, environment);
+    }
+
+    private static Supplier<String> secretSource(String option, String text, Map<String, String> environment) {
+        if (text.matches("env:\\w+")) {
+            String value = environment
+                    .getOrDefault(text.substring("env:".length()), "")
+                    .strip();
+            if (value.isEmpty()) {
+                throw new IllegalArgumentException(option + " " + text + " is not set, or is empty. Set that variable");
+            }
+            return () -> value;
+        }
+        if (!text.matches("file:.+")) {
+            throw new IllegalArgumentException(option
+                    + " has another form. Expected file:PATH or env:NAME, which keep it out of the process list");
+        }
+        Path path = TypedPath.of(text.substring("file:".length()));
+        SecretFile file = new SecretFile(option, path, "");
+        String initialValue = file.read();
+        return Files.isRegularFile(path)
+                ? file::read
+                : () -> initialValue; // a shell's <(command) can be read only once
+    }
+
+    private Target resolveTarget() {
+        String text = url.get().strip();
+        URI uri = Http.parseUrl(
+                UrlCredentials.stripFrom(text),
+                "The address for alarms" + (format == AlarmFormat.JSON ? "" : " to " + format.optionName()));
+        Map<String, String> requestHeaders = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+        List<String> secretsToRedact = new ArrayList<>();
+        UrlCredentials login = UrlCredentials.parse(text);
+        if (login != null) {
+            requestHeaders.put("Authorization", login.basicAuthHeader());
+            secretsToRedact.add(login.password());
+        }
+        for (Supplier<String> header : headers) {
+            Matcher line = HEADER.matcher(header.get());
+            if (!line.matches()) {
+                throw new IllegalArgumentException("A header of --alarm " + format.optionName()
+                        + " is malformed. Expected one line in ASCII, such as Authorization: Bearer TOKEN");
+            }
+            requestHeaders.put(line.group(1), line.group(2));
+        }
+        requestHeaders.values().forEach(value -> secretsToRedact.add(value.substring(value.lastIndexOf(' ') + 1)));
+        String key = secret == null ? null : secret.get().strip();
+        secretsToRedact.add(Objects.requireNonNullElse(key, ""));
+        secretsToRedact.removeIf(String::isEmpty);
+        return new Target(uri, key, requestHeaders, HttpProxy.of(uri, proxyEnvironment), secretsToRedact);
+    }
+
+    @Override
+    public String name() {
+        return name;
+    }
+
+    @Override
+    public AlarmFormat format() {
+        return format;
+    }
+
+    @Override
+    public void deliver(List<Alarm> alarms, long nowMillis) throws DeliveryException {
+        Target target;
+        try {
+            target = resolveTarget();
+        } catch (IllegalArgumentException e) {
+            throw DeliveryException.unavailable(String.valueOf(e.getMessage()), 0);
+        }
+        post(target, format.request(target.uri, target.secret, alarms, nowMillis));
+        if (format == AlarmFormat.PAGERDUTY && alarms.get(0).finding().code().equals(Alarm.TEST)) {
+            try {
+                post(
+                        target,
+                        new AlarmFormat.Request(
+                                target.uri,
+                                AlarmFormat.forPagerDuty(alarms.get(0), Objects.requireNonNull(target.secret), true)));
+            } catch (DeliveryException e) {
+                throw DeliveryException.refused(
+                        "the test arrived, but you must resolve its incident yourself: " + e.getMessage());
+            }
+        }
+    }
+
+    private void post(Target target, AlarmFormat.Request request) throws DeliveryException {
+        String viaProxy = target.proxy == null ? "" : " through the proxy " + target.proxy;
+        Http.Response response;
+        try {
+            response = Http.post(
+                    request.uri(),
+                    target.headers,
+                    Json.MAPPER.writeValueAsBytes(request.body()),
+                    target.proxy,
+                    TIMEOUT);
+        } catch (ConnectException e) {
+            // These messages name at most the host: no path has been sent.
+            Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
+            throw DeliveryException.unavailable(
+                    "it cannot be reached" + viaProxy + " (" + cause.getClass().getSimpleName() + ": "
+                            + cause.getMessage() + ")",
+                    0);
+        } catch (IOException | IllegalArgumentException e) { // its message may have the address
+            throw DeliveryException.refused(
+                    "it gave no answer" + viaProxy + " (" + e.getClass().getSimpleName() + ")");
+        }
+        Stream<String> tokens = Stream.of(
+                        request.uri().getRawPath(),
+                        request.uri().getPath(),
+                        request.uri().getRawQuery(),
+                        request.uri().getQuery())
+                .filter(Objects::nonNull)
+                .flatMap(part -> Arrays.stream(part.split("(^|&)[^/&=]*=|[/&]")))
+                .filter(token -> token.length() >= MIN_TOKEN_LENGTH);
+        WebhookResponseCheck.check(
+                format,
+                request.uri(),
+                response,
+                Stream.concat(target.secretsToRedact.stream(), tokens).toList());
+    }
+}

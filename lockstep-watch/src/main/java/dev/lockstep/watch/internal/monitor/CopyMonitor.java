@@ -1,0 +1,130 @@
+package dev.lockstep.watch.internal.monitor;
+
+import dev.lockstep.watch.CopyState;
+import dev.lockstep.watch.internal.io.Http;
+import dev.lockstep.watch.internal.io.HttpReply;
+import dev.lockstep.watch.internal.io.Json;
+import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.WatchState.CopyView;
+import dev.lockstep.watch.internal.model.WatchState.MemberView;
+import dev.lockstep.watch.internal.monitor.CopyMembers.PollResult;
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.net.UnknownHostException;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+
+/**
+ * Monitors one copy (a running {@code lockstep sync} job) by polling the {@link CopyServer} of each of its processes ("members"), one round
+ * at a time.
+ */
+public final class CopyMonitor {
+
+    /** The path at which {@code sync} serves its {@link CopyState}. */
+    public static final String PATH = "/api/v1/copy";
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
+    private static final String NOT_A_SYNC_MESSAGE = "its answer is not that of a sync";
+
+    private final String name;
+    private final List<URI> urls;
+    private final Supplier<@Nullable String> token;
+    private final CopyRules rules;
+    private final AtomicReferenceArray<PollResult> results;
+    private final AtomicBoolean polling = new AtomicBoolean();
+    private volatile CopyView view;
+
+    public CopyMonitor(
+            String name, List<URI> urls, Supplier<@Nullable String> token, Duration maxLag, List<Issue> stored) {
+        this.name = name;
+        this.urls = List.copyOf(urls);
+        this.token = token;
+        this.rules = new CopyRules(name, maxLag);
+        this.results = new AtomicReferenceArray<>(urls.size());
+        this.view = view(false, stored, null, List.of());
+    }
+
+    public CopyView view() {
+        return view;
+    }
+
+    public void poll(Executor executor, Clock clock) {
+        if (polling.compareAndSet(false, true)) {
+            AtomicInteger remaining = new AtomicInteger(urls.size());
+            IntStream.range(0, urls.size())
+                    .forEach(index -> executor.execute(() -> {
+                        results.set(index, pollUrl(urls.get(index), results.get(index)));
+                        if (remaining.decrementAndGet() == 0) {
+                            try {
+                                evaluate(clock.millis());
+                            } finally {
+                                polling.set(false);
+                            }
+                        }
+                    }));
+        }
+    }
+
+    private PollResult pollUrl(URI url, @Nullable PollResult before) {
+        try {
+            return new PollResult(url.toString(), fetchState(url), null);
+        } catch (IOException | RuntimeException e) { // after any failure, the old state must not appear current
+            String reason = e instanceof UnknownHostException ? "its host name does not resolve" : e.getMessage();
+            return new PollResult(url.toString(), before == null ? null : before.state(), String.valueOf(reason));
+        }
+    }
+
+    private void evaluate(long nowMillis) {
+        List<Issue> before = view.findings();
+        List<PollResult> all =
+                IntStream.range(0, urls.size()).mapToObj(results::get).toList();
+        List<MemberView> members = CopyMembers.of(all);
+        PollResult first = all.get(0);
+        CopyState state = members.isEmpty() && first.error() == null ? first.state() : CopyMembers.aggregate(members);
+        if (state != null && CopyMembers.isComplete(members)) {
+            view = view(true, rules.evaluate(state, before, nowMillis), state, members);
+        } else {
+            List<Issue> issues = members.isEmpty()
+                    ? rules.evaluateUnreachable(first.url() + ": " + first.error(), before, nowMillis)
+                    : rules.evaluateIncomplete(members, state, before, nowMillis);
+            view = view(false, issues, state == null ? view.state() : state, members);
+        }
+    }
+
+    private CopyView view(boolean reached, List<Issue> issues, @Nullable CopyState state, List<MemberView> members) {
+        String health = Issue.health(Issue.worstRank(issues));
+        return new CopyView(name, urls.get(0).toString(), health, reached, issues, List.of(), state, members);
+    }
+
+    private CopyState fetchState(URI url) throws IOException {
+        HttpReply reply = Http.get(URI.create(url.toString().replaceFirst("/+$", "") + PATH), token.get(), TIMEOUT);
+        if (reply.status() < 0) { // no HTTP
+            throw new IOException(NOT_A_SYNC_MESSAGE);
+        }
+        if (reply.status() != HttpURLConnection.HTTP_OK) {
+            throw new IOException(
+                    reply.status() == HttpURLConnection.HTTP_UNAUTHORIZED
+                            ? "it wants a token. Give watch the same --token-file as the copy"
+                            : "it answers with status " + reply.status() + ", expected the --listen address of a sync");
+        }
+        try {
+            CopyState state = Json.MAPPER.readValue(reply.body(), CopyState.class);
+            if (state == null) {
+                throw new IOException(NOT_A_SYNC_MESSAGE);
+            }
+            return state;
+        } catch (JacksonException e) {
+            throw new IOException(NOT_A_SYNC_MESSAGE, e);
+        }
+    }
+}

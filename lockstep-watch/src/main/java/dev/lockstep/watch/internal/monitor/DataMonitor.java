@@ -1,0 +1,132 @@
+package dev.lockstep.watch.internal.monitor;
+
+import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.watch.internal.history.DataSample;
+import dev.lockstep.watch.internal.history.History;
+import dev.lockstep.watch.internal.model.Event;
+import dev.lockstep.watch.internal.model.Loss;
+import dev.lockstep.watch.internal.model.WatchState;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Monitors the data of one deployment: turns INFO samples of its primaries into statistics and data-loss events, and lists the shards that
+ * cannot be checked for losses. Confined to the thread of {@link Watch}.
+ */
+final class DataMonitor {
+
+    /** A sample counts as current for this much longer than the sampling interval, since the next may be late. */
+    private static final long SAMPLE_GRACE_MILLIS = 3_000;
+
+    private static final long SAMPLE_RETENTION_MILLIS = 10_000;
+
+    private final History history;
+    private final DataSampleBuffer samples;
+    private final Map<String, NotChecked> notChecked = new LinkedHashMap<>();
+
+    /** By shard: since when its primary has been reachable without delivering a sample. */
+    private final Map<String, Long> awaitingSampleSinceMillis = new HashMap<>();
+
+    DataMonitor(History history, DataSampleBuffer samples) {
+        this.history = history;
+        this.samples = samples;
+    }
+
+    /** Processes the new samples of the shard's primary, and returns its current statistics; null if there are none. */
+    WatchState.@Nullable Data updateShard(Shard shard, long nowMillis) {
+        Node primary = shard.primary();
+        for (DataSample sample : primary == null ? List.<DataSample>of() : samples.drain(primary)) {
+            if (history.data.lastSample(shard) == null) {
+                recordChangeWhileStopped(history.data.lastSampleWithKeys(shard), sample, shard, nowMillis);
+            }
+            recordLoss(history.data.addSample(sample, shard), nowMillis);
+        }
+        recordLoss(history.data.checkFormerPrimary(shard, samples::drain), nowMillis);
+        WatchState.Data data = history.data.recordCurrentStats(
+                shard, nowMillis - samples.interval().toMillis() - SAMPLE_GRACE_MILLIS, nowMillis);
+        notChecked.remove(shard.name());
+        if (primary == null || !primary.reachable() || (data != null && data.keys() != null)) {
+            awaitingSampleSinceMillis.remove(shard.name());
+            long restartedAtMillis = history.data.unverifiedRestartAtMillis(shard);
+            if (primary != null && nowMillis - restartedAtMillis < Loss.RETENTION.toMillis()) {
+                notChecked.put(
+                        shard.name(),
+                        new NotChecked(
+                                Loss.CODE,
+                                primary.address().toString(),
+                                "it restarted at " + Loss.truncateToSecond(restartedAtMillis)
+                                        + ", and does not show whether its files had its last changes"));
+            }
+        } else if (data != null
+                || nowMillis - awaitingSampleSinceMillis.computeIfAbsent(shard.name(), first -> nowMillis)
+                        >= SAMPLE_GRACE_MILLIS) {
+            notChecked.put(
+                    shard.name(),
+                    new NotChecked(Loss.CODE, primary.address().toString(), "its INFO does not count its keys"));
+        }
+        return data;
+    }
+
+    /** Compares this run's first sample with the previous run's last, to detect a change of primary in between. */
+    private void recordChangeWhileStopped(@Nullable DataSample stored, DataSample first, Shard shard, long nowMillis) {
+        if (stored != null
+                && !first.isSameProcess(stored)
+                && !(first.hasRestartedSince(stored) && first.server().equals(stored.server()))) {
+            history.add(new Event(
+                    Instant.ofEpochMilli(nowMillis),
+                    Event.NEW_PROCESS,
+                    shard.name(),
+                    first.server(),
+                    stored.server(),
+                    null,
+                    null,
+                    null));
+        }
+    }
+
+    private void recordLoss(@Nullable Loss loss, long nowMillis) {
+        if (loss != null) {
+            history.add(Event.of(nowMillis, loss));
+        }
+    }
+
+    /** Checks for keys lost in slot moves, and drops removed shards and old samples. */
+    void finishUpdate(Topology topology, long nowMillis) {
+        history.data.checkSlotMoves(topology.shards(), nowMillis).forEach(loss -> recordLoss(loss, nowMillis));
+        samples.forgetBefore(nowMillis - SAMPLE_RETENTION_MILLIS);
+        Set<String> names = topology.shards().stream().map(Shard::name).collect(Collectors.toSet());
+        notChecked.keySet().retainAll(names);
+        awaitingSampleSinceMillis.keySet().retainAll(names);
+    }
+
+    /** Whether the shard's primary has delivered a sample, which it does not while it loads its data. */
+    boolean isLoaded(Shard shard) {
+        DataSample last = history.data.lastSample(shard);
+        Node primary = shard.primary();
+        return last != null
+                && primary != null
+                && (primary.runId() == null
+                        || last.process().isEmpty()
+                        || last.process().equals(primary.runId()));
+    }
+
+    List<NotChecked> notChecked() {
+        return List.copyOf(notChecked.values());
+    }
+
+    List<String> writeHealthFingerprints(Topology topology) {
+        return topology.shards().stream()
+                .map(history.data::lastSample)
+                .map(sample -> sample == null ? "" : sample.health())
+                .toList();
+    }
+}

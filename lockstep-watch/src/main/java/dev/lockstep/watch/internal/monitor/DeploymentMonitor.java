@@ -1,0 +1,450 @@
+package dev.lockstep.watch.internal.monitor;
+
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.HiddenReplica;
+import dev.lockstep.doctor.Observation;
+import dev.lockstep.doctor.Observatory;
+import dev.lockstep.doctor.Promises;
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.doctor.internal.NoPrimary;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.NodeReport;
+import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.watch.internal.history.History;
+import dev.lockstep.watch.internal.model.Event;
+import dev.lockstep.watch.internal.model.Issue;
+import dev.lockstep.watch.internal.model.Verdict;
+import dev.lockstep.watch.internal.model.WatchState.DeploymentState;
+import dev.lockstep.watch.internal.model.WatchState.NodeState;
+import dev.lockstep.watch.internal.model.WatchState.SentinelState;
+import dev.lockstep.watch.internal.model.WatchState.ShardState;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Monitors one Redis deployment: turns each topology update into node states, lag measurements and events, records them in its
+ * {@link History}, and merges its own findings with those of the periodic doctor checks. A "hidden" replica is one that is visible only in
+ * its primary's INFO. Confined to the thread of {@link Watch}.
+ */
+public final class DeploymentMonitor {
+
+    /** How often each server is polled, and the state is published. */
+    public static final Duration INTERVAL = Duration.ofSeconds(1);
+
+    private static final int RECENT_EVENTS = 20;
+    private static final long PRIMARY_DOWN_AFTER_MILLIS = 2_000;
+
+    /* A server that misses its timeout is polled every 15 ms. With a client's short timeouts, a busy moment of this process would make many
+     * servers time out, and polling them would keep it busy. So these replace the defaults, but not what the user has set. */
+    private static final Duration SOCKET_TIMEOUT = Duration.ofMillis(750);
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);
+
+    public final String name;
+    public final Observation observation;
+    public final History history;
+
+    private final Deployment deployment;
+    private final String uri;
+    private final Clock clock;
+    private final Map<NodeAddress, OffsetLog> offsetLogs = new ConcurrentHashMap<>();
+    private final Map<String, FailoverDetector> failoverDetectors = new HashMap<>();
+    private final Set<String> recordedAsUnreachable = new HashSet<>();
+    private final DataMonitor data;
+    private final ReplicaRules replicaRules;
+    private final FallbackSeeds fallbackSeeds;
+
+    private Topology topology = new Topology(0, List.of());
+    private List<ShardState> shards = List.of();
+
+    /** The replication ID of a standalone primary. */
+    private String lastReplicationId = "";
+
+    /** The issues found here rather than by the doctor. The saver thread reads this field and the next. */
+    private volatile List<Issue> ownIssues;
+
+    private volatile List<ReplicaRules.KnownReplica> knownReplicas;
+
+    public DeploymentMonitor(
+            String name,
+            Deployment deployment,
+            HistoryStore.Stored stored,
+            Observatory observatory,
+            DataSampleBuffer samples,
+            Duration maxLag,
+            Clock clock) {
+        this.name = name;
+        this.uri = deployment.toString();
+        this.deployment = deployment.toBuilder()
+                .heartbeat(INTERVAL)
+                .socketTimeout(deployment.hasSocketTimeout() ? deployment.socketTimeout() : SOCKET_TIMEOUT)
+                .connectTimeout(deployment.hasConnectTimeout() ? deployment.connectTimeout() : CONNECT_TIMEOUT)
+                .build();
+        this.history = new History(stored.history());
+        this.data = new DataMonitor(history, samples);
+        this.replicaRules = new ReplicaRules(maxLag, stored.replicas(), stored.own());
+        this.ownIssues = stored.own();
+        this.knownReplicas = stored.replicas();
+        this.clock = clock;
+        this.observation = observatory.observe(this.deployment, this::onNodeReport, samples);
+        this.fallbackSeeds = new FallbackSeeds(observation.watcher(), stored.seeds(), clock.millis());
+    }
+
+    /** Runs on the thread of the topology. */
+    private void onNodeReport(NodeReport report) {
+        long nowMillis = clock.millis();
+        ReplicationInfo info = report.info();
+        offsetLogOf(report.address())
+                .addSample(
+                        info.role(),
+                        info.position(),
+                        report.changes(),
+                        nowMillis - report.took().toMillis(),
+                        nowMillis);
+    }
+
+    private OffsetLog offsetLogOf(NodeAddress address) {
+        return offsetLogs.computeIfAbsent(address, first -> new OffsetLog());
+    }
+
+    /** Processes a topology, unless a newer one has been processed already. */
+    public void update(Topology latest, long nowMillis) {
+        if (latest.version() < topology.version()) {
+            return;
+        }
+        topology = latest;
+        fallbackSeeds.update(latest, isAnyServerReachable(), nowMillis);
+        history.matchShards(latest.shards(), nowMillis);
+        // Half of the timeout, so that a slow answer before the silence does not make a frozen node look like a dead
+        // one.
+        long freezeDetectionMillis =
+                INTERVAL.toMillis() + deployment.socketTimeout().toMillis() / 2;
+        List<ShardState> states = new ArrayList<>();
+        Set<String> members = new HashSet<>();
+        Set<String> names = new HashSet<>();
+        for (Shard shard : latest.shards()) {
+            names.add(shard.name());
+            failoverDetectors
+                    .computeIfAbsent(
+                            shard.name(),
+                            first -> new FailoverDetector(history, this::offsetLogOf, freezeDetectionMillis))
+                    .update(shard, nowMillis);
+            List<NodeState> nodes = shard.nodes()
+                    .filter(Node::isAsked)
+                    .map(node -> {
+                        NodeState state = updateNode(shard, node, nowMillis);
+                        replicaRules.updateLag(shard.name(), state, lagUpperBoundMillis(shard, state));
+                        return state;
+                    })
+                    .toList();
+            shard.nodes().forEach(node -> members.add(node.address().toString()));
+            states.add(new ShardState(
+                    shard.name(),
+                    shard.label(),
+                    shard.slots().stream().map(SlotRange::brief).toList(),
+                    data.updateShard(shard, nowMillis),
+                    nodes));
+        }
+        shards = List.copyOf(states);
+        shards.stream()
+                .flatMap(shard -> shard.nodes().stream())
+                .map(NodeState::lagMillis)
+                .filter(Objects::nonNull)
+                .max(Long::compare)
+                .ifPresent(worst -> history.recordLag(worst, nowMillis));
+        history.prune(members, nowMillis);
+        failoverDetectors.keySet().retainAll(names);
+        recordedAsUnreachable.retainAll(members);
+        offsetLogs.keySet().removeIf(address -> !members.contains(address.toString()));
+        data.finishUpdate(latest, nowMillis);
+        detectMissingReplicas(nowMillis);
+        if (latest.version() > 0) {
+            replicaRules.retainMembers(members);
+        }
+    }
+
+    /** Sentinels and a cluster remember a replica that is away. A primary alone does not. */
+    private void detectMissingReplicas(long nowMillis) {
+        if (observation.watcher().deployment().mode() != Deployment.Mode.STANDALONE
+                || topology.shards().isEmpty()) {
+            return;
+        }
+        Shard shard = topology.shards().get(0);
+        Node primary = shard.primary();
+        ReplicationInfo info = primary == null || !primary.reachable() ? null : primary.info();
+        if (primary == null || info == null || !data.isLoaded(shard)) {
+            replicaRules.onPrimaryUnavailable(nowMillis);
+            return;
+        }
+        if (lastReplicationId.equals(info.parentHistory())
+                && shard.replicas().stream().noneMatch(Node::reachable)) {
+            replicaRules.forgetAll();
+        }
+        lastReplicationId = info.position().history();
+        Set<NodeAddress> members = shard.nodes().map(Node::address).collect(Collectors.toSet());
+        boolean listsAll = info.replicas().stream()
+                .allMatch(each -> members.contains(observation.watcher().known(each.address())));
+        if (listsAll) {
+            replicaRules.updateMembers(
+                    shard,
+                    address -> members.contains(observation.watcher().known(NodeAddress.parse(address))),
+                    nowMillis);
+        }
+    }
+
+    /** How far a replica is behind at most; null if that is unknown, as it is for a while after the start of this process. */
+    private @Nullable Long lagUpperBoundMillis(Shard shard, NodeState state) {
+        Node primary = shard.primary();
+        if (primary == null || state.lagBytes() == null) {
+            return null;
+        }
+        OffsetLog primaryLog = offsetLogOf(primary.address());
+        Long reachedAtMillis = primaryLog.lastMillisAtOrBelow(primaryLog.offset() - state.lagBytes());
+        return reachedAtMillis == null ? null : (Long) (primaryLog.lastReplyAtMillis() - reachedAtMillis);
+    }
+
+    /** Returns the doctor's issues, plus those that need observation over time, such as lag and data loss. */
+    public List<Issue> issues(DoctorScheduler doctor, long nowMillis) {
+        List<Finding> findings = new ArrayList<>(replicaRules.findings());
+        history.data.losses().forEach(loss -> findings.add(loss.finding(name)));
+        doctor.overdueFinding().ifPresent(findings::add);
+        findings.addAll(unreachablePrimaryFindings(nowMillis));
+        ownIssues = findings.isEmpty()
+                ? List.of()
+                : Issue.fromFindings(Issue.union(doctor.issues(), ownIssues), findings, nowMillis);
+        knownReplicas = replicaRules.knownReplicas();
+        return ownIssues.isEmpty() ? doctor.issues() : Issue.union(doctor.issues(), ownIssues);
+    }
+
+    /** An examination of many servers takes seconds, and the page must not be green meanwhile. Its finding then replaces this one. */
+    private List<Finding> unreachablePrimaryFindings(long nowMillis) {
+        List<Finding> findings = new ArrayList<>();
+        for (Shard shard : topology.shards()) {
+            Node primary = shard.primary();
+            if (primary != null
+                    && !primary.reachable()
+                    && !shard.slots().isEmpty()
+                    && history.stateSinceMillis(primary.address().toString(), nowMillis)
+                            <= nowMillis - PRIMARY_DOWN_AFTER_MILLIS) {
+                String address = primary.address().toString();
+                findings.add(new Finding(
+                        NoPrimary.CODE,
+                        Severity.ERROR,
+                        address,
+                        shard.name(),
+                        address,
+                        NoPrimary.describe("", primary),
+                        NoPrimary.IMPACT,
+                        NoPrimary.FIX));
+            }
+        }
+        return findings;
+    }
+
+    /** A value that changes when the history should be saved at once. */
+    public Object changeToken() {
+        return List.of(
+                history.eventRevision(),
+                history.data.revision(),
+                fallbackSeeds.saved(),
+                knownReplicas.stream()
+                        .filter(ReplicaRules.KnownReplica::wasEstablished)
+                        .map(ReplicaRules.KnownReplica::address)
+                        .toList());
+    }
+
+    public HistoryStore.Stored stored(DoctorScheduler doctor) {
+        return doctor.stored(history.saved(clock.millis()))
+                .with(ownIssues, knownReplicas)
+                .with(fallbackSeeds.saved());
+    }
+
+    /** The replicas that a primary without sentinels has had, also those that are gone. Any thread may ask. */
+    List<String> knownReplicas() {
+        return knownReplicas.stream().map(ReplicaRules.KnownReplica::address).toList();
+    }
+
+    /** Changes when a primary begins or ends to refuse writes. */
+    List<String> healthOfPrimaries() {
+        return data.writeHealthFingerprints(topology);
+    }
+
+    private NodeState updateNode(Shard shard, Node node, long nowMillis) {
+        String address = node.address().toString();
+        Optional<HiddenReplica> hidden = HiddenReplica.of(observation.watcher().deployment(), shard, node);
+        String state = hidden.isPresent() ? NodeState.HIDDEN : stateOf(shard, node);
+        History.Span before = history.state(shard.name(), address, state, nowMillis);
+        boolean same = before.state().equals(state);
+        if (state.equals(NodeState.NO_ANSWER)) {
+            if (same
+                    && nowMillis - before.from() >= FailoverDetector.MIN_OUTAGE_MILLIS
+                    && recordedAsUnreachable.add(address)
+                    && !history.wasPreviouslyIn(address, state)) {
+                history.add(Event.of(before.from(), Event.NO_ANSWER, shard.name(), address));
+            }
+        } else if (recordedAsUnreachable.remove(address) && !node.equals(shard.primary())) {
+            history.add(Event.of(nowMillis, Event.ANSWERS, shard.name(), address)
+                    .withOutageMillis(nowMillis - before.from()));
+        }
+        if (!same && state.equals(NodeState.FULL_COPY)) {
+            history.add(Event.of(nowMillis, Event.FULL_COPY, shard.name(), address));
+        }
+        Instant since = Instant.ofEpochMilli(same ? before.from() : nowMillis);
+        Node primary = shard.primary();
+        if (hidden.isPresent()) {
+            HiddenReplica replica = hidden.get();
+            return new NodeState(
+                    address, state, since, replica.lagBytes(), lagMillis(replica, primary), replica.explanation());
+        }
+        if (primary == null
+                || node.equals(primary)
+                || !primary.reachable()
+                || !node.reachable()
+                || node.info() == null) {
+            return new NodeState(address, state, since, null, null, node.problem());
+        }
+        OffsetLog replicaLog = offsetLogOf(node.address());
+        OffsetLog primaryLog = offsetLogOf(primary.address());
+        if (!replicaLog.replicationId().equals(primaryLog.replicationId())) {
+            return new NodeState(address, state, since, null, null, null);
+        }
+        long lagBytes = Math.max(0, primaryLog.offset() - replicaLog.offset());
+        return new NodeState(
+                address,
+                state,
+                since,
+                lagBytes,
+                primaryLog.lagMillisOf(replicaLog.offset(), replicaLog.lastReplyAtMillis()),
+                null);
+    }
+
+    /** The primary gives the age of the acknowledgement in whole seconds, so it may be one more. */
+    private @Nullable Long lagMillis(HiddenReplica replica, @Nullable Node primary) {
+        ReplicationInfo.AttachedReplica listed = replica.listed();
+        if (listed == null || primary == null) {
+            return null;
+        }
+        OffsetLog primaryLog = offsetLogOf(primary.address());
+        return primaryLog.lagMillisOf(
+                listed.offset(), primaryLog.lastReplyAtMillis() - (listed.lagSeconds() + 1) * 1_000);
+    }
+
+    private static String stateOf(Shard shard, Node node) {
+        ReplicationInfo info = node.info();
+        if (!node.reachable()) {
+            return NodeState.NO_ANSWER;
+        }
+        if (info == null) {
+            return node.equals(shard.primary()) ? NodeState.PRIMARY : NodeState.REPLICA;
+        }
+        if (info.role() == Role.PRIMARY) {
+            return NodeState.PRIMARY;
+        }
+        return info.linkUp() ? NodeState.REPLICA : info.syncInProgress() ? NodeState.FULL_COPY : NodeState.LINK_DOWN;
+    }
+
+    /** Polls each newly promoted primary whose first write, the end of the outage, has not been seen. Returns whether there is one. */
+    public boolean pollForFirstWrites(long nowMillis) {
+        boolean waiting = false;
+        for (FailoverDetector detector : failoverDetectors.values()) {
+            NodeAddress primary = detector.checkFirstWrite(nowMillis);
+            if (primary != null) {
+                observation.watcher().suspect(primary, "its first write ends an outage");
+                waiting = true;
+            }
+        }
+        return waiting;
+    }
+
+    /** The new events whose figures are final, or all new ones if watch ends. */
+    public List<Event> takeEvents(boolean shuttingDown) {
+        return history.takeUnreported(event ->
+                shuttingDown || failoverDetectors.values().stream().noneMatch(detector -> detector.isMeasuring(event)));
+    }
+
+    public String label(String shard) {
+        return shards.stream()
+                .filter(each -> each.name().equals(shard))
+                .map(ShardState::label)
+                .findFirst()
+                .orElse(shard);
+    }
+
+    public int serverCount() {
+        return shards.stream().mapToInt(shard -> shard.nodes().size()).sum();
+    }
+
+    private boolean isAnyServerReachable() {
+        return observation.watcher().sentinels().stream().anyMatch(SentinelView::reachable)
+                || topology.shards().stream().flatMap(Shard::nodes).anyMatch(Node::reachable);
+    }
+
+    public DeploymentState state(Verdict verdict, DoctorScheduler doctor) {
+        List<SentinelState> sentinels = observation.watcher().sentinels().stream()
+                .map(view -> new SentinelState(view.address().toString(), view.reachable(), view.problem()))
+                .toList();
+        return new DeploymentState(
+                name,
+                uri,
+                observation.watcher().deployment().mode().name().toLowerCase(Locale.ROOT),
+                verdict.health(),
+                version(),
+                isAnyServerReachable(),
+                doctor.isExamined(),
+                verdict.findings(),
+                verdict.accepted(),
+                Stream.concat(data.notChecked().stream(), doctor.notChecked().stream())
+                        .toList(),
+                topology.unkeptPromises(),
+                limitations(),
+                shards,
+                sentinels,
+                history.events(RECENT_EVENTS, 0),
+                history.totals());
+    }
+
+    /** Sentences for the user: which client guarantees do not hold here, and which failovers cannot be detected. */
+    private List<String> limitations() {
+        List<String> limitations = new ArrayList<>(Promises.describe(topology.unkeptPromises()));
+        if (topology.unkeptPromises().containsKey(Promise.LOSSES_REPORTED)) {
+            boolean hasRunIds = topology.shards().stream().flatMap(Shard::nodes).anyMatch(node -> node.runId() != null);
+            limitations.add(
+                    hasRunIds
+                            ? "Watch sees a failover there only if the run_id changes, and cannot tell it from a restart."
+                                    + " It does not see what a failover loses."
+                            : "Watch cannot see a failover there, since the endpoint shows neither a history nor a run_id."
+                                    + " It sees only whether the endpoint answers.");
+        }
+        return limitations;
+    }
+
+    private @Nullable String version() {
+        return topology.shards().stream()
+                .flatMap(Shard::nodes)
+                .map(Node::version)
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
+    }
+}

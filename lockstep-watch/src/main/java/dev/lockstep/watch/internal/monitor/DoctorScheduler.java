@@ -1,0 +1,224 @@
+package dev.lockstep.watch.internal.monitor;
+
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.doctor.Observation;
+import dev.lockstep.doctor.Report;
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.doctor.Snapshot;
+import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.watch.internal.history.History;
+import dev.lockstep.watch.internal.model.Issue;
+import java.time.Clock;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Schedules the health checks of {@code lockstep doctor} for one deployment, and holds their findings. An examination checks the current
+ * state, and occasionally also the configuration. It is far more expensive than topology polling, so it runs only after a change, or at an
+ * interval that grows with the number of servers.
+ */
+public final class DoctorScheduler {
+
+    public static final String NOT_EXAMINED = "not-examined";
+
+    private static final Logger LOG = LoggerFactory.getLogger(DoctorScheduler.class);
+
+    private static final long MIN_INTERVAL_MILLIS = 2_000;
+    private static final long INTERVAL_MILLIS_PER_SERVER = 300;
+    private static final long CHANGE_DELAY_MILLIS_PER_SERVER = 10;
+
+    /** A JVM that has just started needs seconds to find the primary. An alarm in that time would be false. */
+    private static final long STARTUP_GRACE_MILLIS = 10_000;
+
+    /** Between the first examinations of two deployments. All at once would delay the polls. */
+    private static final long STAGGER_MILLIS = 300;
+
+    /** Settings change seldom, so they are read only at every twelfth interval, and at most once a minute. */
+    private static final int INTERVALS_PER_CONFIG_CHECK = 12;
+
+    private static final long MIN_CONFIG_INTERVAL_MILLIS = 60_000;
+
+    /** An examination that is this much overdue hangs or fails. */
+    private static final long OVERDUE_MILLIS = 60_000;
+
+    private final DeploymentMonitor monitor;
+    private final Observation observation;
+    private final Executor executor;
+    private final Clock clock;
+    private final Runnable onFindingsChanged;
+    private final long firstRunAtMillis;
+    private final AtomicBoolean running = new AtomicBoolean();
+
+    private volatile List<Issue> stateIssues;
+    private volatile List<Issue> configIssues;
+    private volatile List<Issue> issues;
+    private volatile List<NotChecked> stateNotChecked = List.of();
+    private volatile List<NotChecked> configNotChecked = List.of();
+    private volatile boolean examined;
+    private volatile boolean configCheckRetried;
+    private volatile long stateCheckedAtMillis;
+    private volatile long configCheckedAtMillis;
+
+    /** For how long this process has waited for an examination to succeed. Time in which it was suspended does not count. */
+    private final AtomicLong millisSinceSuccess = new AtomicLong();
+
+    private long lastPollMillis;
+    private long intervalMillis = MIN_INTERVAL_MILLIS;
+
+    private List<Object> lastFingerprint = List.of();
+
+    /**
+     * @param deploymentIndex staggers the first examination
+     * @param onFindingsChanged runs after an examination whose findings should be published at once
+     */
+    public DoctorScheduler(
+            int deploymentIndex,
+            DeploymentMonitor monitor,
+            HistoryStore.Stored stored,
+            Executor executor,
+            Clock clock,
+            Runnable onFindingsChanged) {
+        this.monitor = monitor;
+        this.observation = monitor.observation;
+        this.stateIssues = stored.present();
+        this.configIssues = stored.setUp();
+        this.issues = Issue.union(stateIssues, configIssues);
+        this.executor = executor;
+        this.clock = clock;
+        this.onFindingsChanged = onFindingsChanged;
+        this.firstRunAtMillis = clock.millis() + deploymentIndex * STAGGER_MILLIS;
+    }
+
+    /**
+     * Starts an examination if one is due.
+     *
+     * @param totalServers the number of servers in all monitored deployments
+     */
+    public void poll(int totalServers, long nowMillis) {
+        Topology topology = observation.watcher().seen();
+        millisSinceSuccess.addAndGet(
+                Math.min(Math.abs(nowMillis - lastPollMillis), 2 * DeploymentMonitor.INTERVAL.toMillis()));
+        lastPollMillis = nowMillis;
+        if (stateCheckedAtMillis == 0
+                && nowMillis < firstRunAtMillis + (topology.version() == 0 ? STARTUP_GRACE_MILLIS : 0)) {
+            return;
+        }
+        intervalMillis = Math.max(MIN_INTERVAL_MILLIS, totalServers * INTERVAL_MILLIS_PER_SERVER);
+        List<Object> fingerprint = fingerprint();
+        long ownServers = topology.shards().stream().flatMap(Shard::nodes).count();
+        // Until a primary is found the topology stays at version 0, so changes cannot be detected.
+        long delayMillis = !fingerprint.equals(lastFingerprint)
+                ? ownServers * CHANGE_DELAY_MILLIS_PER_SERVER
+                : topology.version() == 0 ? MIN_INTERVAL_MILLIS : intervalMillis;
+        if (Math.abs(nowMillis - stateCheckedAtMillis) >= delayMillis && running.compareAndSet(false, true)) {
+            lastFingerprint = fingerprint;
+            boolean includeConfig = Math.abs(nowMillis - configCheckedAtMillis)
+                    >= Math.max(MIN_CONFIG_INTERVAL_MILLIS, intervalMillis * INTERVALS_PER_CONFIG_CHECK);
+            executor.execute(() -> examine(includeConfig));
+        }
+    }
+
+    private List<Object> fingerprint() {
+        return List.of(
+                observation.watcher().seen().version(),
+                monitor.healthOfPrimaries(),
+                observation.watcher().sentinels().stream()
+                        .map(view -> view.reachable() + " " + view.primary() + " " + view.flags())
+                        .toList());
+    }
+
+    private void examine(boolean includeConfig) {
+        try {
+            Snapshot snapshot = observation.settledSnapshot();
+            List<Issue> before = stateIssues;
+            stateNotChecked = snapshot.notChecked();
+            stateIssues = Issue.fromFindings(
+                    stateIssues,
+                    retention(snapshot.topology(), snapshot.sentinels())
+                            .mergeStateFindings(stateIssues, snapshot.findings(), stateNotChecked),
+                    clock.millis());
+            issues = Issue.union(stateIssues, configIssues);
+            boolean changed = !examined || !stateIssues.equals(before);
+            examined = true;
+            millisSinceSuccess.set(0);
+            if (changed) {
+                onFindingsChanged.run();
+            }
+            // The configuration rules would mistake a missing primary for a missing setting.
+            if (includeConfig && hasPrimaries()) {
+                Report report = observation.setUpReport();
+                // A server may have been restarting, so newly skipped checks are retried once, without delay.
+                boolean hasNewGaps = !configNotChecked.containsAll(report.notChecked());
+                configNotChecked = report.notChecked();
+                configIssues = Issue.fromFindings(
+                        configIssues,
+                        retention(
+                                        observation.watcher().seen(),
+                                        observation.watcher().sentinels())
+                                .mergeConfigFindings(configIssues, report.findings(), configNotChecked),
+                        clock.millis());
+                issues = Issue.union(stateIssues, configIssues);
+                configCheckedAtMillis = hasNewGaps && !configCheckRetried ? 0 : clock.millis();
+                configCheckRetried = configCheckedAtMillis == 0;
+            }
+        } catch (RuntimeException e) {
+            if (!Thread.currentThread().isInterrupted()) {
+                LOG.warn("An examination failed, and will be repeated: {}", e.toString(), e);
+            }
+        } finally {
+            stateCheckedAtMillis = clock.millis();
+            running.set(false);
+        }
+    }
+
+    private boolean hasPrimaries() {
+        return observation.watcher().current().shards().stream()
+                .anyMatch(shard -> shard.primary() != null && shard.primary().reachable());
+    }
+
+    private FindingRetention retention(Topology topology, List<SentinelView> sentinels) {
+        return new FindingRetention(topology, sentinels, monitor.history.data.shardCount(), monitor.knownReplicas());
+    }
+
+    /** A finding if the examinations fail or hang, since the findings are old then. */
+    Optional<Finding> overdueFinding() {
+        return millisSinceSuccess.get() < intervalMillis + OVERDUE_MILLIS
+                ? Optional.empty()
+                : Optional.of(new Finding(
+                        NOT_EXAMINED,
+                        Severity.WARN,
+                        "the deployment",
+                        null,
+                        null,
+                        "watch has not been able to examine the deployment for more than a minute",
+                        "Its findings are old, and a new problem raises no alarm",
+                        "Read the log of watch, and check its load. Run lockstep doctor to see the present state"));
+    }
+
+    boolean isExamined() {
+        return examined;
+    }
+
+    List<NotChecked> notChecked() {
+        return Stream.concat(stateNotChecked.stream(), configNotChecked.stream())
+                .toList();
+    }
+
+    /** Worst first. */
+    List<Issue> issues() {
+        return issues;
+    }
+
+    HistoryStore.Stored stored(History.Saved history) {
+        return HistoryStore.Stored.of(history, stateIssues, configIssues);
+    }
+}

@@ -1,0 +1,254 @@
+package dev.lockstep.watch.internal.monitor;
+
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.watch.internal.history.History;
+import dev.lockstep.watch.internal.model.Event;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects failovers and outages by comparing one shard's successive states, and records them as events, with their duration and the lost
+ * bytes. A position's "history" is its replication ID.
+ */
+final class FailoverDetector {
+
+    /** Shorter interruptions are ignored: a sentinel closes the connections of a node whose role it changes. */
+    static final long MIN_OUTAGE_MILLIS = 1_000;
+
+    /** If nobody writes to the new primary for so long, the outage counts until its promotion. */
+    private static final long FIRST_WRITE_TIMEOUT_MILLIS = 10_000;
+
+    private static final String UNKNOWN_RUN_ID = "";
+
+    /** A failover whose new primary has not been seen to take a write. */
+    private record PendingFailover(Event event, NodeAddress primary, long lastWriteMillis) {}
+
+    private final History eventLog;
+    private final Function<NodeAddress, OffsetLog> offsetLogs;
+    private final long freezeDetectionMillis;
+
+    private @Nullable Node primary;
+
+    /** The run_id of each replica that the primary has had. One that is promoted leaves its list before the address moves. */
+    private final Set<String> replicaRunIds = new HashSet<>();
+
+    /** The primary's offset samples, frozen while it is unreachable. */
+    private OffsetLog primaryLog = new OffsetLog();
+
+    /** When the primary was found unreachable; null while it is reachable. */
+    private @Nullable Long unreachableSinceMillis;
+
+    private @Nullable PendingFailover pendingFailover;
+
+    /** @param freezeDetectionMillis how long after its last answer the watcher notices that a node is frozen */
+    FailoverDetector(History eventLog, Function<NodeAddress, OffsetLog> offsetLogs, long freezeDetectionMillis) {
+        this.eventLog = eventLog;
+        this.offsetLogs = offsetLogs;
+        this.freezeDetectionMillis = freezeDetectionMillis;
+    }
+
+    /** Compares the shard with its previous state, and records any event. */
+    void update(Shard shard, long nowMillis) {
+        Node before = primary;
+        boolean wasUnreachable = unreachableSinceMillis != null;
+        if (before != null) {
+            updateReachability(shard, before, nowMillis);
+        }
+        Node current = shard.primary();
+        ReplicationInfo info = current == null ? null : current.info();
+        if (current == null || !current.reachable() || (info != null && info.role() != Role.PRIMARY)) {
+            return;
+        }
+        if (before != null) {
+            if (info == null) {
+                detectWithoutReplicationId(shard.name(), before, current, nowMillis);
+            } else if (isOtherNode(before, current, info)) {
+                recordTakeover(shard.name(), before, current.address(), info, nowMillis);
+            } else if (!isSuccessorAtSameAddress(before, current, info)) {
+                onSamePrimary(shard.name(), before, current, info, nowMillis);
+            } else if (wasUnreachable) {
+                recordTakeover(shard.name(), before, current.address(), info, nowMillis);
+            } else {
+                recordAddressMove(shard.name(), current.address(), info, nowMillis);
+            }
+        }
+        if (info == null || !primaryLog.replicationId().equals(info.position().history())) {
+            replicaRunIds.clear();
+        }
+        shard.replicas().stream()
+                .filter(replica -> replica.isAsked() && shard.hasInStep(replica))
+                .forEach(replica -> replicaRunIds.add(Objects.requireNonNullElse(replica.runId(), UNKNOWN_RUN_ID)));
+        primary = current;
+        primaryLog = offsetLogs.apply(current.address()).snapshot();
+        unreachableSinceMillis = null;
+    }
+
+    private boolean isOtherNode(Node before, Node current, ReplicationInfo info) {
+        boolean otherProcess = current.runId() == null
+                ? !primaryLog.replicationId().equals(info.position().history())
+                : !current.runId().equals(before.runId());
+        return !before.address().equals(current.address()) && otherProcess;
+    }
+
+    /**
+     * Whether a promoted replica now answers at the old address. A primary that restarts from disk also continues its replication ID, so
+     * there must have been a replica with the new run_id, or with an unknown one.
+     */
+    private boolean isSuccessorAtSameAddress(Node before, Node current, ReplicationInfo info) {
+        return before.address().equals(current.address())
+                && primaryLog.replicationId().equals(info.parentHistory())
+                && (replicaRunIds.contains(UNKNOWN_RUN_ID) || replicaRunIds.contains(current.runId()));
+    }
+
+    private void onSamePrimary(String shard, Node before, Node current, ReplicationInfo info, long nowMillis) {
+        String address = current.address().toString();
+        if (unreachableSinceMillis != null && nowMillis - unreachableSinceMillis >= MIN_OUTAGE_MILLIS) {
+            recordOutage(
+                    shard,
+                    address,
+                    nowMillis
+                            - estimateLastWriteMillis(
+                                    unreachableSinceMillis, info.position().offset()),
+                    nowMillis);
+        }
+        boolean restarted = current.runId() == null
+                ? unreachableSinceMillis != null
+                        && !primaryLog.replicationId().equals(info.position().history())
+                : !current.runId().equals(before.runId());
+        if (restarted && !primaryLog.replicationId().equals(info.parentHistory())) {
+            eventLog.add(Event.of(nowMillis, Event.NEW_HISTORY, shard, address));
+        }
+    }
+
+    private void recordOutage(String shard, String address, long millis, long nowMillis) {
+        eventLog.add(Event.of(nowMillis, Event.OUTAGE, shard, address).withOutageMillis(millis));
+        eventLog.recordOutage(millis);
+    }
+
+    /** Without offsets only the downtime can be measured, and a restart looks like a failover. */
+    private void detectWithoutReplicationId(String shard, Node before, Node current, long nowMillis) {
+        String address = current.address().toString();
+        Long outageMillis = unreachableSinceMillis != null && nowMillis - unreachableSinceMillis >= MIN_OUTAGE_MILLIS
+                ? (Long) (nowMillis - unreachableSinceMillis)
+                : null;
+        if (!isSameProcess(before, current)) {
+            String former = before.address().toString();
+            eventLog.add(new Event(
+                    Instant.ofEpochMilli(nowMillis),
+                    Event.NEW_PROCESS,
+                    shard,
+                    address,
+                    former,
+                    outageMillis,
+                    null,
+                    null));
+            if (outageMillis != null) {
+                eventLog.recordOutage(outageMillis);
+            }
+        } else if (outageMillis != null) {
+            recordOutage(shard, address, outageMillis, nowMillis);
+        }
+    }
+
+    /** The address has moved while the former primary answered. When it did, and so what that cost, was not seen. */
+    private void recordAddressMove(String shard, NodeAddress address, ReplicationInfo info, long nowMillis) {
+        Long keptUntilMillis = primaryLog.lastMillisAtOrBelow(info.parentCut());
+        eventLog.add(new Event(
+                Instant.ofEpochMilli(nowMillis),
+                Event.FAILOVER,
+                shard,
+                address.toString(),
+                address.toString(),
+                null,
+                keptUntilMillis == null ? null : Instant.ofEpochMilli(keptUntilMillis),
+                null));
+    }
+
+    private static boolean isSameProcess(Node before, Node node) {
+        return before.runId() == null
+                ? before.address().equals(node.address())
+                : before.runId().equals(node.runId());
+    }
+
+    private void updateReachability(Shard shard, Node before, long nowMillis) {
+        OffsetLog log = offsetLogs.apply(before.address()).snapshot();
+        primaryLog = log.replicationId().equals(primaryLog.replicationId()) && unreachableSinceMillis == null
+                ? log
+                : primaryLog;
+        boolean reachable = shard.nodes().anyMatch(node -> node.reachable() && isSameProcess(before, node));
+        if (!reachable && unreachableSinceMillis == null) {
+            unreachableSinceMillis = nowMillis;
+        } else if (reachable
+                && unreachableSinceMillis != null
+                && nowMillis - unreachableSinceMillis < MIN_OUTAGE_MILLIS) {
+            unreachableSinceMillis = null;
+        }
+    }
+
+    private void recordTakeover(
+            String shard, Node former, NodeAddress successor, ReplicationInfo info, long nowMillis) {
+        if (unreachableSinceMillis == null && nowMillis - primaryLog.lastReplyAtMillis() >= freezeDetectionMillis) {
+            unreachableSinceMillis = nowMillis; // the failover was quicker than the watcher's timeout
+        }
+        long forkOffset = primaryLog.replicationId().equals(info.parentHistory()) ? info.parentCut() : -1;
+        Long keptUntilMillis = primaryLog.lastMillisAtOrBelow(forkOffset);
+        // A former primary that is still up also streams the sentinels' hello messages, which would count as a loss.
+        long lostBytes = forkOffset < 0 || unreachableSinceMillis == null ? 0 : primaryLog.offset() - forkOffset;
+        Event event = new Event(
+                Instant.ofEpochMilli(nowMillis),
+                unreachableSinceMillis == null ? Event.SWITCHOVER : Event.FAILOVER,
+                shard,
+                successor.toString(),
+                former.address().toString(),
+                null,
+                keptUntilMillis == null ? null : Instant.ofEpochMilli(keptUntilMillis),
+                lostBytes > 0 ? (Long) lostBytes : null);
+        if (unreachableSinceMillis != null) {
+            long lastWriteMillis = estimateLastWriteMillis(unreachableSinceMillis, forkOffset);
+            long millis = offsetLogs.apply(successor).primarySinceMillis() - lastWriteMillis;
+            event = event.withOutageMillis(millis);
+            eventLog.recordOutage(millis);
+            pendingFailover = new PendingFailover(event, successor, lastWriteMillis);
+        }
+        eventLog.add(event);
+    }
+
+    /** A process that dies cuts its connections at once. A frozen one is noticed later, but its offset tells how long it went on. */
+    private long estimateLastWriteMillis(long noticedAtMillis, long lastOffset) {
+        boolean connectionWasClosed = noticedAtMillis - primaryLog.lastReplyAtMillis() < freezeDetectionMillis;
+        return connectionWasClosed
+                ? noticedAtMillis
+                : Math.min(noticedAtMillis, primaryLog.estimateMillisAt(lastOffset));
+    }
+
+    /** Whether the figures of this event may still change. */
+    boolean isMeasuring(Event event) {
+        return pendingFailover != null && pendingFailover.event.equals(event);
+    }
+
+    /** Ends the outage of a failover at the first write. Returns the primary to ask again soon, or null if none is awaited. */
+    @Nullable
+    NodeAddress checkFirstWrite(long nowMillis) {
+        PendingFailover pending = pendingFailover;
+        if (pending == null) {
+            return null;
+        }
+        Long firstWriteMillis = offsetLogs.apply(pending.primary).firstWriteAtMillis();
+        if (firstWriteMillis != null) {
+            eventLog.replace(pending.event, pending.event.withOutageMillis(firstWriteMillis - pending.lastWriteMillis));
+            eventLog.recordOutage(firstWriteMillis - pending.lastWriteMillis);
+        } else if (nowMillis - pending.event.at().toEpochMilli() < FIRST_WRITE_TIMEOUT_MILLIS) {
+            return pending.primary;
+        }
+        pendingFailover = null;
+        return null;
+    }
+}
