@@ -14,7 +14,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -228,14 +227,14 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
         byte[] redisKey = redisKeyOf(key);
         CacheScope scope = scope();
-        SharedLoads.LoadTicket ticket = await(context.loads()
+        SharedLoads.LoadTicket ticket = SharedLoads.await(context.loads()
                 .acquire(redisKey, this::isOwnFormat, outages.isUnavailable(redisKey), Thread.currentThread()));
         if (ticket.sharedValue() != null) {
             return (T) decodeLoaded(ticket.sharedValue());
         }
         byte[] loaded = null;
         try {
-            T value = loadCacheValue(key, loader);
+            T value = SharedLoads.load(key, loader);
             byte[] bytes = encode(value);
             Duration ttl = Expiries.ofSynchronizedLoad(this, key, value);
             recentMisses.consume(redisKey, false);
@@ -252,18 +251,6 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             return value;
         } finally {
             ticket.complete(loaded);
-        }
-    }
-
-    private static SharedLoads.LoadTicket await(CompletableFuture<SharedLoads.LoadTicket> ticket) {
-        try {
-            return ticket.get();
-        } catch (InterruptedException e) {
-            ticket.thenAccept(late -> late.complete(null));
-            Thread.currentThread().interrupt();
-            throw new IllegalStateException("Interrupted while another one loaded the value", e);
-        } catch (ExecutionException e) {
-            throw new IllegalStateException(e.getCause());
         }
     }
 
