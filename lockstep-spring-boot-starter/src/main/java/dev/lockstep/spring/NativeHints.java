@@ -9,6 +9,7 @@ import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.aot.hint.RuntimeHintsRegistrar;
 import org.springframework.data.redis.connection.RedisHyperLogLogCommands;
 import org.springframework.data.redis.connection.RedisKeyCommands;
+import org.springframework.data.redis.connection.RedisListCommands;
 import org.springframework.data.redis.connection.RedisServerCommands;
 import org.springframework.data.redis.connection.RedisSetCommands;
 import org.springframework.data.redis.connection.RedisStreamCommands;
@@ -28,6 +29,7 @@ final class NativeHints implements RuntimeHintsRegistrar {
             RedisStreamCommands.class,
             RedisKeyCommands.class,
             RedisStringCommands.class,
+            RedisListCommands.class,
             RedisSetCommands.class,
             RedisZSetCommands.class,
             RedisHyperLogLogCommands.class);
