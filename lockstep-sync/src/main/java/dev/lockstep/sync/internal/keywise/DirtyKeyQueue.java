@@ -169,7 +169,8 @@ final class DirtyKeyQueue {
         waitingBytes += backlogBytes(added) - backlogBytes(removed);
         heapBytes += heapBytesOf(added) - heapBytesOf(removed);
         heapBytesOfAllQueues.add(heapBytesOf(added) - heapBytesOf(removed));
-        if (heapBytes > guaranteedBytes && heapBytesOfAllQueues.sum() > maxBytes) {
+        // Never on a removal, whose caller is iterating.
+        if (added != null && heapBytes > guaranteedBytes && heapBytesOfAllQueues.sum() > maxBytes) {
             dropAll();
         }
     }

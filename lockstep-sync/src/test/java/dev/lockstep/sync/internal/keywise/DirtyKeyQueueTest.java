@@ -156,4 +156,16 @@ class DirtyKeyQueueTest {
         assertThat(other.take(100)).hasSize(20);
         assertThat(bytes.sum()).isZero();
     }
+
+    @Test
+    void keysCanBeTakenAfterAnotherWorkerHasExceededTheSharedLimit() {
+        LongAdder sharedBytes = new LongAdder();
+        DirtyKeyQueue busy = new DirtyKeyQueue(2_000, sharedBytes, 0.5, now::get);
+        DirtyKeyQueue other = new DirtyKeyQueue(2_000, sharedBytes, 0.5, now::get);
+        IntStream.range(0, 9).forEach(i -> busy.add(key("a" + i)));
+        IntStream.range(0, 4).forEach(i -> other.add(key("b" + i)));
+
+        assertThat(busy.take(100)).hasSize(9);
+        assertThat(busy.takeGap()).isFalse();
+    }
 }
