@@ -144,7 +144,9 @@ public final class ServerLinkOpener {
         String password = String.valueOf(credentials.getPassword());
         Consumer<Reply> authenticated = reply -> {
             if (reply instanceof Reply.Failure failure) {
-                attempt.failAndClose(link, "it refuses user '" + user + "'", failure);
+                // A server that does not know AUTH echoes its arguments.
+                String error = failure.text().replaceFirst("(?s),? with args beginning with.*", "");
+                attempt.failAndClose(link, "it refuses user '" + user + "'", new Reply.Failure(error));
             } else {
                 setName(link, name, attempt);
             }

@@ -258,4 +258,14 @@ class ServerLinkIT {
                 .open(LOOPS, Received.at(servers.primary()), "link-test", listener)
                 .join();
     }
+
+    @Test
+    void aServerWithoutAuthDoesNotRevealThePassword() {
+        try (LocalDeployment servers =
+                LocalRedis.standalone().config("rename-command", "AUTH hidden").start()) {
+            assertThatThrownBy(() -> open(servers.uri().replace("://", "://:secret@"), servers))
+                    .hasMessageContaining("unknown command")
+                    .hasMessageNotContaining("secret");
+        }
+    }
 }
