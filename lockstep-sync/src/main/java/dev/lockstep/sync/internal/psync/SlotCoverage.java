@@ -91,7 +91,7 @@ final class SlotCoverage {
     }
 
     synchronized String shardName(int shardNumber) {
-        return stateOf(shardNumber).shardName;
+        return shardNumber == NO_HOLDER ? "(none)" : stateOf(shardNumber).shardName;
     }
 
     /** The names of all shards, by number. */
