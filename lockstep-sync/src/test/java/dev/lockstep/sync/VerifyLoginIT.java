@@ -1,12 +1,14 @@
 package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -37,6 +39,25 @@ class VerifyLoginIT {
 
             assertThat(result.verdict()).isEqualTo(VerifyResult.Verdict.EQUAL);
             assertThat(expired).isTrue();
+        }
+    }
+
+    @Test
+    void namesTheMissingPermissionIfATtlNeedsTheServersTime() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Between old = new Between(
+                        source.primary().port(),
+                        () -> Between.exchange("PEXPIRETIME", "UNKNOWNNAME"),
+                        () -> Between.AS_IT_IS)) {
+            for (LocalDeployment side : List.of(source, target)) {
+                side.primary().command("SET", "key", "value", "PXAT", "9000000000000");
+            }
+            source.primary().command("ACL", "SETUSER", "default", "-time");
+            Verify verify =
+                    Verify.between(Deployment.parse("redis://127.0.0.1:" + old.port()), Copying.patient(target));
+
+            assertThatThrownBy(verify::run).hasMessageContaining("grant the user +time");
         }
     }
 }

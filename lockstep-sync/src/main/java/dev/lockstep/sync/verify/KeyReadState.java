@@ -178,6 +178,11 @@ final class KeyReadState<E extends ElementSink> {
                 relative ? Expiry.fromTtl(expiryReplyMillis, beforeMillis, afterMillis) : Expiry.at(expiryReplyMillis);
     }
 
+    /** Whether the expiry is known only as a TTL, which cannot be compared without the server's time. */
+    boolean hasRelativeExpiry() {
+        return relative && expiryReplyMillis >= 0;
+    }
+
     ContentSize size() {
         return content == null ? ContentSize.NONE : content.size();
     }

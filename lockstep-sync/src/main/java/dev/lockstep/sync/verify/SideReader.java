@@ -8,6 +8,7 @@ import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -236,8 +237,8 @@ final class SideReader {
         void addPipeline(List<Pipeline> pipelines) {
             if (node != null) {
                 if (!needingServerTime.isEmpty()) {
-                    commands.add(0, before.command());
-                    commands.add(after.command());
+                    commands.add(0, before.command);
+                    commands.add(after.command);
                 }
                 pipeline = new Pipeline(node, commands);
                 pipelines.add(pipeline);
@@ -253,7 +254,13 @@ final class SideReader {
                 keys.forEach(pending -> pending.restart(null));
                 return lost.getMessage();
             }
-            needingServerTime.forEach(pending -> pending.reading.setServerTime(before.millis, after.millis));
+            for (Pending pending : needingServerTime) {
+                pending.reading.setServerTime(before.millis, after.millis);
+                if (pending.reading.hasRelativeExpiry()) { // then a refused TIME fails the key's read
+                    pending.sentCommands = new ArrayList<>(pending.sentCommands);
+                    Collections.addAll(pending.sentCommands, before.command, after.command);
+                }
+            }
             String failure = null;
             for (Pending pending : keys) {
                 String problem = handleRefusals(address, pending);
@@ -314,9 +321,7 @@ final class SideReader {
         private static final long MICROS_PER_MILLI = 1_000;
         private long millis;
 
-        ReadCommand command() {
-            return ReadCommand.of(this::onPart, "TIME");
-        }
+        final ReadCommand command = ReadCommand.of(this::onPart, "TIME");
 
         private void onPart(@Nullable ByteBuffer text, int depth, int index) {
             long number = Long.parseLong(ReadConnection.text(text));
