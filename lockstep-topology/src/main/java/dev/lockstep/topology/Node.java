@@ -1,6 +1,8 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.ProblemText;
+import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,6 +64,21 @@ public record Node(
     /** Its replication ID and applied offset at its last reply; null until then, and if the endpoint reports no replication ID. */
     public @Nullable Position position() {
         return info == null ? null : info.position();
+    }
+
+    /** Ignores the cause, which only classifies the problem, so that both constructors give equal nodes. */
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof Node node && comparedFields().equals(node.comparedFields());
+    }
+
+    @Override
+    public int hashCode() {
+        return comparedFields().hashCode();
+    }
+
+    private List<@Nullable Object> comparedFields() {
+        return Arrays.<@Nullable Object>asList(address, runId, info, reachable, problem, version, promotable);
     }
 
     /** Its address, role, position and what is wrong with it, for people. */

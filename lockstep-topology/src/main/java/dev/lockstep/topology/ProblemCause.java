@@ -1,6 +1,10 @@
 package dev.lockstep.topology;
 
-/** Why a server cannot be used, for code that decides by it. Later releases may add constants. */
+/**
+ * Why a server cannot be used, for code that decides by it.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum ProblemCause {
     /** Nothing listens at the address. */
     CONNECTION_REFUSED,

@@ -47,6 +47,7 @@ public final class TopologyException extends RedisException {
 
     /** Why the servers could not be used; empty if that is not known. */
     public Set<ProblemCause> causes() {
-        return Set.copyOf(causes);
+        // The field is null in an instance that an earlier release has serialized.
+        return causes == null ? Set.of() : Set.copyOf(causes);
     }
 }
