@@ -3,6 +3,7 @@ package dev.lockstep.client;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.PubSubConnections;
 import dev.lockstep.client.internal.route.PreferenceCheck;
+import dev.lockstep.client.internal.route.Readiness;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.SystemScheduler;
@@ -116,7 +117,7 @@ final class ClientRuntime {
     /** Waits for the initial connections, so that a health check passes right after connecting. Skips shards without a primary. */
     private void awaitConnections(Duration timeout) {
         long startNanos = scheduler.nowNanos();
-        while (core.routes.isConnecting()
+        while (Readiness.isConnecting(core.routes)
                 && scheduler.nowNanos() - startNanos < timeout.toNanos()
                 && !Thread.currentThread().isInterrupted()) {
             scheduler.await(new CompletableFuture<>(), TimeUnit.MILLISECONDS.toNanos(1));

@@ -3,6 +3,7 @@ package dev.lockstep.client;
 import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.replica.ReplicaPreference;
+import dev.lockstep.client.internal.route.Readiness;
 import dev.lockstep.client.internal.runtime.Limits;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
@@ -246,7 +247,7 @@ public final class Lockstep implements AutoCloseable {
      * A human-readable reason why calls cannot be sent now; null while calls for all keys can. Sends nothing, so it suits health checks.
      */
     public @Nullable String trouble() {
-        return core.routes.waitReason();
+        return Readiness.waitReason(core.routes);
     }
 
     /**

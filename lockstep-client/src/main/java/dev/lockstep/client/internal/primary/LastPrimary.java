@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.primary;
 
 import dev.lockstep.client.internal.history.PositionMark;
+import dev.lockstep.client.internal.history.ShardHistory;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.topology.NodeAddress;
@@ -136,13 +137,28 @@ final class LastPrimary {
             @Nullable ReplicationInfo previous,
             @Nullable Position finalPosition) {
 
+        /** Resolves the marks, and keeps later reads from going back behind what the lost links have returned. */
+        void applyTo(ShardHistory history, @Nullable ReplicationInfo initialInfo, PositionMark currentMark) {
+            if (initialInfo == null) {
+                history.onNoReplicationInfo();
+            }
+            boolean marksMayBeTooLow = resolveMarks(initialInfo, currentMark);
+            if (marksMayBeTooLow) {
+                history.flagSharedRollback();
+            }
+            // A demoted primary may have answered the last reads as a replica, with the next primary's writes.
+            if (marksMayBeTooLow || finalPosition != null) {
+                history.raiseReplicaFloor(currentMark);
+            }
+        }
+
         /**
          * Resolves all marks. Returns whether some reads got only the last known position, which may be too low.
          *
          * @param initialInfo the new primary's INFO from the handshake; null if it reports no replication ID
          * @param currentMark covers everything that the new primary has executed so far
          */
-        boolean resolveMarks(@Nullable ReplicationInfo initialInfo, PositionMark currentMark) {
+        private boolean resolveMarks(@Nullable ReplicationInfo initialInfo, PositionMark currentMark) {
             // The same process still holds all that it executed.
             Position upperBound = previous == null || initialInfo == null ? finalPosition : initialInfo.position();
             boolean mayBeTooLow = false;

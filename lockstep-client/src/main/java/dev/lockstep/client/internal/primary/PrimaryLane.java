@@ -540,17 +540,7 @@ public final class PrimaryLane {
         }
         PositionMark currentMark = newHandler.acquireMark(newLink);
         ReplicationInfo initialInfo = newLink.initialReplicationInfo;
-        if (initialInfo == null) {
-            shard.history.onNoReplicationInfo();
-        }
-        boolean marksMayBeTooLow = change.resolveMarks(initialInfo, currentMark);
-        if (marksMayBeTooLow) {
-            shard.history.flagSharedRollback();
-        }
-        if (marksMayBeTooLow
-                || change.finalPosition() != null) { // as in onReplicationInfo(), if the link was lost before that
-            shard.history.raiseReplicaFloor(currentMark);
-        }
+        change.applyTo(shard.history, initialInfo, currentMark);
         if (initialInfo != null) {
             shard.reportIfUnexpected(newLink.address, initialInfo, null);
             owner.onPrimaryInfo(change.previous(), initialInfo);

@@ -147,36 +147,6 @@ public final class RoutingTable {
         return Objects.requireNonNull(singleShard);
     }
 
-    /** Whether a primary is reachable for the topology watcher, but not yet connected for calls. */
-    public boolean isConnecting() {
-        return shards.stream().anyMatch(shard -> {
-            NodeAddress target = shard.primary.target();
-            return shard.primary.openAddress() == null && target != null && shard.context.isReachablePrimary(target);
-        });
-    }
-
-    /** A human-readable reason why calls cannot be sent now; null while calls for all keys can. */
-    public @Nullable String waitReason() {
-        Topology topology = environment.topology().current();
-        if (closed) {
-            return "this Lockstep is closed";
-        }
-        for (ShardRoute shard : shards) {
-            NodeAddress primary = shard.primary.openAddress();
-            if (shard.ownsSlots && primary == null) {
-                return shard.waitReason();
-            }
-            if (shard.ownsSlots && shard.isConnectedButFailingProbes() && !shard.primary.hasRecentPong()) {
-                return "the primary of shard " + shard.name() + " (" + primary + ") did not answer";
-            }
-        }
-        boolean uncovered =
-                shards.isEmpty() || (cluster && !topology.uncovered().isEmpty());
-        return uncovered
-                ? "no shard owned the slots " + topology.uncovered() + environment.discoveryErrorSuffix()
-                : null;
-    }
-
     public List<ShardRoute> shards() {
         return shards;
     }
