@@ -303,13 +303,8 @@ public final class Lockstep implements AutoCloseable {
     }
 
     private Switchover switchTo(@Nullable NodeAddress replica, boolean acceptDifferences) {
-        return Switchover.run(watcher, replica, acceptDifferences, line -> {
-            if (line.startsWith(Switchover.WARNING)) {
-                log.warn("{}", line);
-            } else {
-                log.info("{}", line);
-            }
-        });
+        return Switchover.run(
+                watcher, replica, acceptDifferences, line -> log.info("{}", line), line -> log.warn("{}", line));
     }
 
     /**

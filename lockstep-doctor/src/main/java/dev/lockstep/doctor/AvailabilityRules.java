@@ -9,7 +9,6 @@ import dev.lockstep.doctor.internal.NoPrimary;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.Keyspace;
-import dev.lockstep.topology.internal.ProblemText;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -118,7 +117,9 @@ final class AvailabilityRules {
                         reporter.warn(
                                 replica.where(),
                                 "replica " + replica.where()
-                                        + describeUnreachable(replica.node().problem())
+                                        + describeUnreachable(
+                                                replica.node().isAsked(),
+                                                replica.node().problem())
                                         + LossRules.describeFailingFullSyncs(shard, replica),
                                 inSync
                                         ? "Clients on this machine cannot read from it, or reach it once"
@@ -139,8 +140,8 @@ final class AvailabilityRules {
     }
 
     /** What is the matter with a server that does not answer, in words that follow its name. */
-    static String describeUnreachable(@Nullable String problem) {
-        return ProblemText.isNotPolled(problem) ? " has not answered yet" : " does not answer: " + problem;
+    static String describeUnreachable(boolean polled, @Nullable String problem) {
+        return polled ? " does not answer: " + problem : " has not answered yet";
     }
 
     private static void saveFailed(ObservedFacts facts, Reporter reporter) {

@@ -75,7 +75,8 @@ final class FactCollector {
                 new Topology(
                         topology.version(),
                         shardResults.stream().map(ShardServers::shard).toList(),
-                        topology.unkeptPromises()),
+                        topology.unkeptPromises(),
+                        topology.deniedPromises()),
                 problem,
                 shardResults,
                 sentinelResults,

@@ -3,7 +3,6 @@ package dev.lockstep.doctor;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.Promise;
-import dev.lockstep.topology.internal.ProblemText;
 import java.util.List;
 import java.util.Set;
 
@@ -26,12 +25,13 @@ final class ManagedService {
         if (facts.deployment().mode() == Deployment.Mode.SENTINEL) {
             return false;
         }
-        String noFencingReason = facts.topology().unkeptPromises().get(Promise.NO_LATE_WRITE);
+        boolean fencingUnsupported = facts.topology().unkeptPromises().containsKey(Promise.NO_LATE_WRITE)
+                && !facts.topology().deniedPromises().contains(Promise.NO_LATE_WRITE);
         return facts.configUnsupported()
                 || !facts.trials().loadBalancedAddresses().isEmpty()
                 || facts.servers().anyMatch(server -> server.node().cause() == ProblemCause.FOREIGN_SERVER)
                 || facts.topology().unkeptPromises().containsKey(Promise.LOSSES_REPORTED)
-                || (noFencingReason != null && !ProblemText.isMissingPermission(noFencingReason));
+                || fencingUnsupported;
     }
 
     /** Drops the findings that concern the provider, and gives the others a fix that a customer can apply. */

@@ -22,7 +22,8 @@ public final class Promises {
         if (unkept.isEmpty()) {
             return List.of();
         }
-        return unkept.values().stream().anyMatch(ProblemText::isMissingPermission)
+        // This released signature, like Report, has the reasons only as text.
+        return unkept.values().stream().anyMatch(reason -> reason.startsWith(ProblemText.FORBIDDEN_CLIENT))
                 ? List.of(
                         Promise.describe(unkept),
                         "The user is that of this URI. An application's user may have the permission.")

@@ -31,7 +31,7 @@ public record Node(
         ProblemCause cause) {
 
     /** The {@link #problem} text of a server whose first poll has not completed. */
-    public static final String NOT_ASKED = ProblemText.NOT_POLLED;
+    public static final String NOT_ASKED = "not asked yet";
 
     /** The problem of a replica at whose address another server answers. */
     public static final String FOREIGN = ProblemText.FOREIGN;
@@ -45,20 +45,12 @@ public record Node(
             @Nullable String problem,
             @Nullable String version,
             boolean promotable) {
-        this(
-                address,
-                runId,
-                info,
-                reachable,
-                problem,
-                version,
-                promotable,
-                problem == null ? ProblemCause.NONE : ProblemCause.OTHER);
+        this(address, runId, info, reachable, problem, version, promotable, ProblemCause.defaultFor(problem));
     }
 
     /** Whether at least one poll has completed, successfully or not. */
     public boolean isAsked() {
-        return info != null || !ProblemText.isNotPolled(problem);
+        return info != null || cause != ProblemCause.NOT_POLLED;
     }
 
     /** Its replication ID and applied offset at its last reply; null until then, and if the endpoint reports no replication ID. */

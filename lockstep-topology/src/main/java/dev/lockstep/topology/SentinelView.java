@@ -1,6 +1,5 @@
 package dev.lockstep.topology;
 
-import dev.lockstep.topology.internal.ProblemText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param flags its opinion of the primary such as {@code master,s_down}; empty until it has named one
  * @param replicas how many replicas it knows
  * @param otherSentinels how many other sentinels it knows
+ * @param polled false while its first poll is pending
  */
 public record SentinelView(
         NodeAddress address,
@@ -23,10 +23,33 @@ public record SentinelView(
         long configEpoch,
         String flags,
         int replicas,
-        int otherSentinels) {
+        int otherSentinels,
+        boolean polled) {
+
+    /** A sentinel that has been polled, unless its problem is {@link Node#NOT_ASKED}. */
+    public SentinelView(
+            NodeAddress address,
+            boolean reachable,
+            @Nullable String problem,
+            @Nullable NodeAddress primary,
+            long configEpoch,
+            String flags,
+            int replicas,
+            int otherSentinels) {
+        this(
+                address,
+                reachable,
+                problem,
+                primary,
+                configEpoch,
+                flags,
+                replicas,
+                otherSentinels,
+                ProblemCause.defaultFor(problem) != ProblemCause.NOT_POLLED);
+    }
 
     /** Whether at least one poll has completed, successfully or not. */
     public boolean isAsked() {
-        return reachable || !ProblemText.isNotPolled(problem);
+        return reachable || polled;
     }
 }

@@ -63,12 +63,27 @@ public record Switchover(
             @Nullable NodeAddress target,
             boolean acceptDifferences,
             Consumer<String> progress) {
+        return run(watcher, target, acceptDifferences, progress, progress);
+    }
+
+    /**
+     * As {@link #run(TopologyWatcher, NodeAddress, boolean, Consumer)}.
+     *
+     * @param warnings receives the warnings instead of {@code progress}
+     */
+    public static Switchover run(
+            TopologyWatcher watcher,
+            @Nullable NodeAddress target,
+            boolean acceptDifferences,
+            Consumer<String> progress,
+            Consumer<String> warnings) {
         return SwitchoverContext.run(
                 watcher,
                 watcher.adminConnections(SwitchoverContext.CLIENT_NAME),
                 watcher.nanoClock(),
                 target,
                 acceptDifferences,
-                progress);
+                progress,
+                warnings);
     }
 }

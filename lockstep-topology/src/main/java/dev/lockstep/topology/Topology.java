@@ -9,6 +9,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** A deployment as one list of shards, at one moment. Immutable; compares by value. */
@@ -20,6 +21,7 @@ public final class Topology {
     private final long version;
     private final List<Shard> shards;
     private final Map<Promise, String> unkept;
+    private final Set<Promise> denied;
 
     /** Built lazily: most topologies differ only in offsets, and never serve a slot lookup. */
     private volatile OwnedRange @Nullable [] slotIndex;
@@ -31,9 +33,16 @@ public final class Topology {
 
     /** See also {@link #unkeptPromises()}. */
     public Topology(long version, List<Shard> shards, Map<Promise, String> unkeptPromises) {
+        this(version, shards, unkeptPromises, Set.of());
+    }
+
+    /** See also {@link #deniedPromises()}. */
+    public Topology(
+            long version, List<Shard> shards, Map<Promise, String> unkeptPromises, Set<Promise> deniedPromises) {
         this.version = version;
         this.shards = List.copyOf(shards);
         this.unkept = unkeptPromises.isEmpty() ? Map.of() : Collections.unmodifiableMap(new EnumMap<>(unkeptPromises));
+        this.denied = Set.copyOf(deniedPromises);
     }
 
     /**
@@ -42,6 +51,11 @@ public final class Topology {
      */
     public Map<Promise, String> unkeptPromises() {
         return unkept;
+    }
+
+    /** Those of the {@link #unkeptPromises()} whose reason is a missing ACL permission, rather than a limitation of the endpoint. */
+    public Set<Promise> deniedPromises() {
+        return denied;
     }
 
     /**

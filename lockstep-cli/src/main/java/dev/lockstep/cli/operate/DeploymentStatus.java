@@ -1,5 +1,6 @@
 package dev.lockstep.cli.operate;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
@@ -81,6 +82,7 @@ record DeploymentStatus(
      * @param lagBytes how much of its primary's stream a replica lacks; null if their replication IDs differ
      * @param lagSeconds the time since a replica's last acknowledgement to its primary
      * @param hidden whether it is known only by an unreachable address, with no sign that it is down
+     * @param polled false while its first poll is pending
      */
     record NodeStatus(
             String address,
@@ -95,7 +97,8 @@ record DeploymentStatus(
             @Nullable Long linkDownSeconds,
             @Nullable Long lagBytes,
             @Nullable Long lagSeconds,
-            boolean hidden) {}
+            boolean hidden,
+            @JsonIgnore boolean polled) {}
 
     /** One sentinel and what it reports. */
     record SentinelStatus(
@@ -106,7 +109,8 @@ record DeploymentStatus(
             @Nullable Long configEpoch,
             String flags,
             int replicas,
-            int otherSentinels) {}
+            int otherSentinels,
+            @JsonIgnore boolean polled) {}
 
     /**
      * One thing that is wrong.
@@ -220,6 +224,7 @@ record DeploymentStatus(
                         null,
                         hidden.lagBytes(),
                         hidden.listed() == null ? null : hidden.listed().lagSeconds(),
+                        true,
                         true))
                 .orElseGet(() -> node(
                         node,
@@ -248,7 +253,8 @@ record DeploymentStatus(
                     null,
                     null,
                     primary == null ? null : lagSeconds(node.address(), primary.info()),
-                    hidden);
+                    hidden,
+                    node.isAsked());
         }
         boolean replica = info.role() == Role.REPLICA;
         return new NodeStatus(
@@ -264,7 +270,8 @@ record DeploymentStatus(
                 replica && info.linkDownSeconds() >= 0 ? info.linkDownSeconds() : null,
                 primary == null ? null : lagBytes(info.position(), primary.position()),
                 primary == null ? null : lagSeconds(node.address(), primary.info()),
-                hidden);
+                hidden,
+                node.isAsked());
     }
 
     private static String link(ReplicationInfo info) {
@@ -297,6 +304,7 @@ record DeploymentStatus(
                 view.configEpoch() < 0 ? null : view.configEpoch(),
                 view.flags(),
                 view.replicas(),
-                view.otherSentinels());
+                view.otherSentinels(),
+                view.isAsked());
     }
 }

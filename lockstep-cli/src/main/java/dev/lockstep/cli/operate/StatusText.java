@@ -13,7 +13,6 @@ import dev.lockstep.cli.operate.DeploymentStatus.ShardStatus;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
 import dev.lockstep.topology.ShellText;
-import dev.lockstep.topology.internal.ProblemText;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -112,17 +111,15 @@ final class StatusText {
             return new AttributedString("hidden");
         }
         if (!node.reachable()) {
-            return unreachableState(node.problem());
+            return unreachableState(node.polled());
         }
         return node.role() == null || expectedRole.equals(node.role())
                 ? Table.styled("up", DEFAULT.foreground(GREEN))
                 : Table.styled("says " + node.role(), DEFAULT.foreground(YELLOW));
     }
 
-    private static AttributedString unreachableState(@Nullable String problem) {
-        return ProblemText.isNotPolled(problem)
-                ? Table.styled("?", DEFAULT.foreground(YELLOW))
-                : Table.styled("down", DEFAULT.foreground(RED));
+    private static AttributedString unreachableState(boolean polled) {
+        return polled ? Table.styled("down", DEFAULT.foreground(RED)) : Table.styled("?", DEFAULT.foreground(YELLOW));
     }
 
     private static AttributedString link(NodeStatus node) {
@@ -141,7 +138,7 @@ final class StatusText {
                     sentinel.address(),
                     sentinel.reachable()
                             ? Table.styled("up", DEFAULT.foreground(GREEN))
-                            : unreachableState(sentinel.problem()),
+                            : unreachableState(sentinel.polled()),
                     sentinel.primary() == null ? UNKNOWN : sentinel.primary(),
                     formatNumber(sentinel.configEpoch(), ""),
                     String.valueOf(sentinel.replicas()),

@@ -105,7 +105,8 @@ class StatusTextTest {
                 null,
                 null,
                 null,
-                false);
+                false,
+                true);
         NodeStatus fine = new NodeStatus(
                 "10.0.0.2:6379",
                 "replica",
@@ -119,7 +120,8 @@ class StatusTextTest {
                 null,
                 67L,
                 0L,
-                false);
+                false,
+                true);
         NodeStatus dead = deadAt("10.0.0.3:6379");
         NodeStatus demoted = new NodeStatus(
                 "10.0.0.4:6379",
@@ -134,9 +136,23 @@ class StatusTextTest {
                 null,
                 null,
                 null,
-                false);
+                false,
+                true);
         NodeStatus early = new NodeStatus(
-                "10.0.0.5:6379", null, false, "not asked yet", null, null, null, null, null, null, null, null, false);
+                "10.0.0.5:6379",
+                null,
+                false,
+                "not asked yet",
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                false,
+                false);
         DeploymentStatus status = new DeploymentStatus(
                 1,
                 NOW,
@@ -146,7 +162,8 @@ class StatusTextTest {
                 16384,
                 List.of(),
                 List.of(shard("缓存", List.of("0-16383"), 16384, primary, List.of(fine, dead, demoted, early))),
-                List.of(new SentinelStatus("10.0.0.9:26379", true, null, "10.0.0.1:6379", 4L, "master,s_down", 3, 2)),
+                List.of(new SentinelStatus(
+                        "10.0.0.9:26379", true, null, "10.0.0.1:6379", 4L, "master,s_down", 3, 2, true)),
                 "ok",
                 List.of(),
                 List.of(),
@@ -203,7 +220,8 @@ class StatusTextTest {
                 null,
                 1_234_567_890L,
                 0L,
-                false);
+                false,
+                true);
         DeploymentStatus status = new DeploymentStatus(
                 1,
                 NOW,
@@ -214,7 +232,7 @@ class StatusTextTest {
                 List.of(),
                 List.of(shard(
                         "mymaster", List.of("0-16383"), 16384, up(7000, 98_765_432_100L, null), List.of(replica))),
-                List.of(new SentinelStatus("192.168.1.1:26379", true, null, address, 12L, "master", 2, 2)),
+                List.of(new SentinelStatus("192.168.1.1:26379", true, null, address, 12L, "master", 2, 2, true)),
                 "ok",
                 List.of(),
                 List.of(),
@@ -242,7 +260,8 @@ class StatusTextTest {
                 null,
                 lag,
                 lag == null ? null : 1L,
-                false);
+                false,
+                true);
     }
 
     @Test
@@ -321,6 +340,19 @@ class StatusTextTest {
 
     private static NodeStatus deadAt(String address) {
         return new NodeStatus(
-                address, null, false, "nothing listens there", null, null, null, null, null, null, null, null, false);
+                address,
+                null,
+                false,
+                "nothing listens there",
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                false,
+                true);
     }
 }

@@ -3,7 +3,9 @@ package dev.lockstep.spring.cache;
 import dev.lockstep.spring.internal.AnnotatedNames;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.EffectiveSettings;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.core.env.Environment;
@@ -51,8 +53,11 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                 && managers.inactiveReason() == null) {
             caches.merge("*", "loads its values while Redis is down", (near, outage) -> near + ", " + outage);
         }
-        addCaveats(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, caches);
-        addCaveats(CacheFeatures.NEAR_PREFIX, managers.features().nearNames, caches);
+        Map<String, Set<String>> caveats = new TreeMap<>();
+        addCaveats(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, caveats);
+        addCaveats(CacheFeatures.NEAR_PREFIX, managers.features().nearNames, caveats);
+        caveats.forEach((pattern, texts) ->
+                caches.merge(pattern, String.join("; ", texts), (text, more) -> text + "; " + more));
         return caches;
     }
 
@@ -65,7 +70,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                         .anyMatch(name -> nearPattern.equals(features.nearNames.match(name, true)));
     }
 
-    private void addCaveats(String group, CacheNames names, Map<String, String> caches) {
+    private void addCaveats(String group, CacheNames names, Map<String, Set<String>> caveats) {
         for (String pattern : names.patterns()) {
             String caveat = managers.features().caveat(CacheNames.property(group, pattern));
             if (caveat == null
@@ -76,7 +81,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                 caveat = "if the manager adds a tenant to this name, use a pattern such as " + pattern + ":*";
             }
             if (caveat != null) {
-                caches.merge(pattern, caveat, (text, more) -> text.contains(more) ? text : text + "; " + more);
+                caveats.computeIfAbsent(pattern, key -> new LinkedHashSet<>()).add(caveat);
             }
         }
     }

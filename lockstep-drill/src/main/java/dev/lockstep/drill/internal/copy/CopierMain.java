@@ -30,7 +30,6 @@ final class CopierMain {
     static final int EXIT_CANNOT_START = 4;
     static final int EXIT_SOURCE_LOST_DATA = 5;
     static final int EXIT_CUT_OVER = 6;
-    static final int EXIT_ALREADY_CUT_OVER = 7;
 
     /** The prefix of an output line that explains why and how the copier copies key by key instead of by PSYNC. */
     static final String KEY_BY_KEY_PREFIX = "key by key\t";
@@ -78,9 +77,6 @@ final class CopierMain {
             System.out.flush();
             if (e instanceof SyncException refusal && refusal.sourceLostData()) {
                 Runtime.getRuntime().halt(EXIT_SOURCE_LOST_DATA);
-            }
-            if (String.valueOf(e.getMessage()).contains("--overwrite-cut-over")) {
-                Runtime.getRuntime().halt(EXIT_ALREADY_CUT_OVER);
             }
             Runtime.getRuntime().halt(started ? EXIT_FAILED : EXIT_CANNOT_START);
         }

@@ -19,6 +19,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,7 +85,7 @@ final class CopyCutOver {
                                 : "it never asked to stop the writers, though the source cannot pause them");
             }
             TimeUnit.MILLISECONDS.sleep(LINGER_MILLIS);
-            violations.addAll(checkExitCodes(exits, CopierMain.EXIT_CUT_OVER, "the copier"));
+            violations.addAll(checkExits(exits, exit -> exit.code() == CopierMain.EXIT_CUT_OVER, "the copier"));
             disconnectWriterAndUnpause();
             restartedExits = copiers.startFinalRuns();
         } else {
@@ -164,18 +165,22 @@ final class CopyCutOver {
         }
     }
 
-    /** Checks that copiers started after the cut-over refused to copy. They start up while the other checks run. */
+    /** Checks that copiers started after the cut-over refused to copy, and printed the override. They start during the other checks. */
     void checkRestartRefused() throws InterruptedException {
         if (!restartedExits.isEmpty()) {
             verifier.add(CopyChecks.finding(
                     "restarted copiers that ignored the mark of the cut-over",
                     restartedExits.size(),
-                    checkExitCodes(restartedExits, CopierMain.EXIT_ALREADY_CUT_OVER, "the restarted copier")));
+                    checkExits(
+                            restartedExits,
+                            exit -> exit.lastOutput().contains("--overwrite-cut-over"),
+                            "the restarted copier")));
         }
     }
 
-    /** Waits for the copiers to exit, and describes each one that does not exit with the expected code. */
-    private List<String> checkExitCodes(List<CompletableFuture<Copier.Exit>> exits, int expectedCode, String label)
+    /** Waits for the copiers to exit, and describes each one that does not exit as expected. */
+    private List<String> checkExits(
+            List<CompletableFuture<Copier.Exit>> exits, Predicate<Copier.Exit> expected, String label)
             throws InterruptedException {
         waiter.tryAwait(() -> exits.stream().allMatch(CompletableFuture::isDone), EXIT_TIMEOUT);
         List<String> mismatches = new ArrayList<>();
@@ -185,7 +190,7 @@ final class CopyCutOver {
             if (exit == null) {
                 mismatches.add(memberLabel + " has not ended within " + Formats.duration(EXIT_TIMEOUT) + ": "
                         + copiers.get(member).kill());
-            } else if (exit.code() != expectedCode) {
+            } else if (!expected.test(exit)) {
                 mismatches.add(memberLabel + " ended with: " + exit.lastOutput());
             }
         }

@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal.connect;
 
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException.Kind;
 import dev.lockstep.topology.internal.Causes;
@@ -24,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  * @param permanent whether an early retry cannot help
  */
 public record Problem(Kind kind, String text, boolean permanent, ProblemCause cause) {
+
+    public static final Problem NOT_POLLED =
+            new Problem(Kind.UNREACHABLE, Node.NOT_ASKED, false, ProblemCause.NOT_POLLED);
 
     /** For an address that has replied before, so that no hint about TLS settings is needed. */
     public static final Problem CLOSES_NEW_CONNECTIONS = new Problem(
@@ -80,7 +84,7 @@ public record Problem(Kind kind, String text, boolean permanent, ProblemCause ca
             }
         }
         String text = Causes.rootMessage(failure);
-        if (text.contains("timed out")) {
+        if (text.contains("timed out")) { // from Netty or the operating system
             return timeout(style);
         }
         if (!style.tls() && text.contains("nvalid first byte")) {

@@ -18,9 +18,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param accepted the primary from now on
  * @param changeReason why another node was accepted, for the log; null if none was
+ * @param revertsToReplacedPrimary whether a primary that a failover had replaced is accepted again
  */
 public record PrimaryDecision(
-        AcceptedPrimary accepted, @Nullable String changeReason) {
+        AcceptedPrimary accepted, @Nullable String changeReason, boolean revertsToReplacedPrimary) {
     /* A report about a node is never enough: every rule also requires the node's own reply that it is a primary. In order:
      *
      * 1. A majority of all reporters names another node in a higher epoch than any accepted before. It is the primary, even while the old
@@ -63,12 +64,8 @@ public record PrimaryDecision(
 
     public static final long GRACE_PERIOD_NANOS = Duration.ofSeconds(10).toNanos();
 
-    private static final String REPLACED_PRIMARY_REASON =
-            "for 10 s it has led only to a primary that a failover had replaced";
-
-    /** Whether a primary that a failover had replaced is accepted again. */
-    public boolean revertsToReplacedPrimary() {
-        return REPLACED_PRIMARY_REASON.equals(changeReason);
+    private PrimaryDecision(AcceptedPrimary accepted, @Nullable String changeReason) {
+        this(accepted, changeReason, false);
     }
 
     public static PrimaryDecision of(AcceptedPrimary previous, ShardObservations observations, long nowNanos) {
@@ -99,7 +96,7 @@ public record PrimaryDecision(
         }
         boolean graceExpired = nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS;
         if (graceExpired && stale) {
-            return accept(previous.primary(), previous.epoch(), observations, nowNanos, REPLACED_PRIMARY_REASON);
+            return revertTo(previous.primary(), previous.epoch(), observations, nowNanos);
         }
         // Rule 3d.
         if (graceExpired && majority != null && !majority.primary().equals(previous.primary())) {
@@ -211,9 +208,14 @@ public record PrimaryDecision(
                         && !observations.histories().areRelated(previous.history(), historyOf(followed));
                 if (!(followsReplacedPrimary || unrelated)
                         || nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS) {
-                    String changeReason =
-                            followsReplacedPrimary ? REPLACED_PRIMARY_REASON : "the former primary follows it";
-                    return accept(followed.address(), previous.epoch(), observations, nowNanos, changeReason);
+                    return followsReplacedPrimary
+                            ? revertTo(followed.address(), previous.epoch(), observations, nowNanos)
+                            : accept(
+                                    followed.address(),
+                                    previous.epoch(),
+                                    observations,
+                                    nowNanos,
+                                    "the former primary follows it");
                 }
             }
         }
@@ -311,6 +313,13 @@ public record PrimaryDecision(
             NamedPrimary report, AcceptedPrimary previous, ShardObservations observations) {
         NodeState named = report.primary().equals(previous.primary()) ? null : observations.node(report.primary());
         return named != null && named.isReachablePrimary() ? historyOf(named) : null;
+    }
+
+    private static PrimaryDecision revertTo(
+            NodeAddress replaced, long epoch, ShardObservations observations, long nowNanos) {
+        String reason = "for 10 s it has led only to a primary that a failover had replaced";
+        return new PrimaryDecision(
+                accept(replaced, epoch, observations, nowNanos, reason).accepted(), reason, true);
     }
 
     private static PrimaryDecision accept(

@@ -17,6 +17,7 @@ import dev.lockstep.topology.internal.decide.ShardLayout;
 import dev.lockstep.topology.internal.decide.SlotDecision;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
+import dev.lockstep.topology.internal.probe.UnkeptReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -106,8 +107,8 @@ final class ClusterShards implements Shards {
     }
 
     @Override
-    public Map<Promise, String> unkeptPromises() {
-        Map<Promise, String> unkept = new EnumMap<>(Promise.class);
+    public Map<Promise, UnkeptReason> unkeptPromises() {
+        Map<Promise, UnkeptReason> unkept = new EnumMap<>(Promise.class);
         trackersByShard.values().forEach(tracker -> tracker.unkeptPromises().forEach(unkept::putIfAbsent));
         return unkept;
     }

@@ -19,6 +19,7 @@ import dev.lockstep.topology.internal.decide.ReplicationAddresses;
 import dev.lockstep.topology.internal.decide.ShardObservations;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
+import dev.lockstep.topology.internal.probe.UnkeptReason;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
@@ -74,7 +75,7 @@ final class ShardTracker {
     /** Whether a connection has found a better primary at the address, which the probe has yet to find. */
     private boolean seekingBetterPrimary;
     /** From the last primary whose capabilities were detected. */
-    private Map<Promise, String> unkeptPromises = Map.of();
+    private Map<Promise, UnkeptReason> unkeptPromises = Map.of();
 
     /** @param diagnosis of the whole deployment */
     ShardTracker(String name, ProbeContext context, Supplier<Diagnosis> diagnosis) {
@@ -134,14 +135,16 @@ final class ShardTracker {
     }
 
     /** The client guarantees that do not hold on this shard, each with its reason. */
-    Map<Promise, String> unkeptPromises() {
+    Map<Promise, UnkeptReason> unkeptPromises() {
         NodeProbe primary = hasReachablePrimary() ? members.get(accepted.writableAddress()) : null;
-        Map<Promise, String> unkeptByPrimary = primary == null ? null : primary.unkeptPromises();
+        Map<Promise, UnkeptReason> unkeptByPrimary = primary == null ? null : primary.unkeptPromises();
         if (primary != null && unkeptByPrimary != null) {
             unkeptPromises = new EnumMap<>(Promise.class);
             if (hasOnlyHiddenReplicas(primary)) {
                 unkeptPromises.put(
-                        Promise.REPLICA_READS, "no replica answers this process at the address that the primary lists");
+                        Promise.REPLICA_READS,
+                        UnkeptReason.limitation(
+                                "no replica answers this process at the address that the primary lists"));
             }
             unkeptPromises.putAll(unkeptByPrimary);
         }

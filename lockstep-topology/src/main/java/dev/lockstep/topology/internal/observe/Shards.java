@@ -7,6 +7,7 @@ import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.internal.probe.ProbeContext;
+import dev.lockstep.topology.internal.probe.UnkeptReason;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +37,7 @@ sealed interface Shards permits SingleShard, ClusterShards {
     void onConnectionMismatch(NodeAddress address, @Nullable ReplicationInfo info, boolean addressMoved, long nowNanos);
 
     /** The client guarantees that do not hold on this deployment, each with its reason. */
-    Map<Promise, String> unkeptPromises();
+    Map<Promise, UnkeptReason> unkeptPromises();
 
     /** What is known now, in the order in which it is published. */
     List<Shard> shards();

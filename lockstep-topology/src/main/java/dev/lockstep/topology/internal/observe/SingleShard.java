@@ -18,6 +18,7 @@ import dev.lockstep.topology.internal.decide.NamedPrimary;
 import dev.lockstep.topology.internal.decide.PrimaryDecision;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
+import dev.lockstep.topology.internal.probe.UnkeptReason;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -257,7 +258,7 @@ final class SingleShard implements Shards {
     }
 
     @Override
-    public Map<Promise, String> unkeptPromises() {
+    public Map<Promise, UnkeptReason> unkeptPromises() {
         return tracker.unkeptPromises();
     }
 

@@ -13,9 +13,12 @@ import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import java.time.Duration;
+import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -231,7 +234,14 @@ public final class TopologyTracker {
         Topology before = current;
         List<Shard> latestShards = shards.shards();
         TopologyStructure newStructure = TopologyStructure.of(latestShards);
-        Map<Promise, String> unkept = shards.unkeptPromises();
+        Map<Promise, String> unkept = new EnumMap<>(Promise.class);
+        Set<Promise> denied = EnumSet.noneOf(Promise.class);
+        shards.unkeptPromises().forEach((promise, reason) -> {
+            unkept.put(promise, reason.text());
+            if (reason.denied()) {
+                denied.add(promise);
+            }
+        });
         if (before.version() == 0 && !shards.isVerified(nowNanos)) {
             unverified = new Topology(0, latestShards);
             listener.onUnverified(shards.diagnosis());
@@ -247,7 +257,7 @@ public final class TopologyTracker {
             LOG.debug("Isolated primary changed from {} to {}", isolatedPrimary, shards.isolatedPrimary());
         }
         isolatedPrimary = shards.isolatedPrimary();
-        Topology after = new Topology(before.version() + (changed ? 1 : 0), latestShards, unkept);
+        Topology after = new Topology(before.version() + (changed ? 1 : 0), latestShards, unkept, denied);
         current = after;
         structure = newStructure;
         listener.onVerified(before, after);

@@ -457,7 +457,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     }
 
     /** The client guarantees that do not hold with this node as the primary; null until its capabilities are known. */
-    public @Nullable Map<Promise, String> unkeptPromises() {
+    public @Nullable Map<Promise, UnkeptReason> unkeptPromises() {
         return capabilities == null ? null : capabilities.unkeptPromises(info() != null);
     }
 

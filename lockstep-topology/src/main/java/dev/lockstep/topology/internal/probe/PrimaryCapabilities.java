@@ -19,17 +19,18 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Whether a primary supports fencing and client tracking, which proxies and managed services may lack. Fencing means that a client kills
- * its previous connection with {@code CLIENT KILL}, so that no write sent there can run late. The reasons are phrases for the message
- * "Since REASON, Lockstep does not promise ...".
+ * its previous connection with {@code CLIENT KILL}, so that no write sent there can run late.
  *
  * @param noFencingReason why fencing is unavailable; null if it is available
  * @param noTrackingReason why {@code CLIENT TRACKING} is unavailable; null if it is not known to be
  */
 record PrimaryCapabilities(
-        @Nullable String noFencingReason, @Nullable String noTrackingReason) {
+        @Nullable UnkeptReason noFencingReason, @Nullable UnkeptReason noTrackingReason) {
 
-    private static final String NO_HISTORY_REASON = "the endpoint shows no replication ID and offset";
-    private static final String DATA_ONLY_REASON = "the endpoint takes neither HELLO nor CLIENT, like a proxy";
+    private static final UnkeptReason NO_HISTORY_REASON =
+            UnkeptReason.limitation("the endpoint shows no replication ID and offset");
+    private static final UnkeptReason DATA_ONLY_REASON =
+            UnkeptReason.limitation("the endpoint takes neither HELLO nor CLIENT, like a proxy");
 
     /** For an endpoint that accepts only PING and data commands. */
     static final PrimaryCapabilities NONE = new PrimaryCapabilities(DATA_ONLY_REASON, DATA_ONLY_REASON);
@@ -45,20 +46,20 @@ record PrimaryCapabilities(
     static CompletableFuture<PrimaryCapabilities> detect(
             StatefulRedisConnection<String, String> connection, boolean hasRunId, boolean hasHistory) {
         RedisAsyncCommands<String, String> commands = connection.async();
-        CompletableFuture<@Nullable String> noFencingReason = hasRunId
+        CompletableFuture<@Nullable UnkeptReason> noFencingReason = hasRunId
                 ? tryClientCommand(commands, "ID")
                         .thenCombine(
                                 tryClientCommand(commands, "KILL", "ID", UNUSED_CLIENT_ID),
                                 (id, kill) -> id != null ? id : kill)
-                : CompletableFuture.completedFuture("the endpoint shows no run_id");
+                : CompletableFuture.completedFuture(UnkeptReason.limitation("the endpoint shows no run_id"));
         if (!isResp3(connection)) {
-            return noFencingReason.thenApply(
-                    fencingReason -> new PrimaryCapabilities(fencingReason, "the endpoint does not speak RESP3"));
+            return noFencingReason.thenApply(fencingReason -> new PrimaryCapabilities(
+                    fencingReason, UnkeptReason.limitation("the endpoint does not speak RESP3")));
         }
         // Every real Redis with RESP3 has tracking. Testing it would add an ACL LOG entry for a user who needs no near
         // cache.
         return noFencingReason.thenCompose(fencingReason -> hasHistory
-                        && (fencingReason == null || ProblemText.isMissingPermission(fencingReason))
+                        && (fencingReason == null || fencingReason.denied())
                 ? CompletableFuture.completedFuture(new PrimaryCapabilities(fencingReason, null))
                 : tryClientCommand(commands, "TRACKING", "OFF")
                         .thenApply(noTrackingReason -> new PrimaryCapabilities(fencingReason, noTrackingReason)));
@@ -70,12 +71,12 @@ record PrimaryCapabilities(
     }
 
     /** Runs a CLIENT subcommand, and returns why it is unavailable, or null if it works. Fails on a transient error. */
-    private static CompletableFuture<@Nullable String> tryClientCommand(
+    private static CompletableFuture<@Nullable UnkeptReason> tryClientCommand(
             RedisAsyncCommands<String, String> commands, String... arguments) {
         String[] command = new String[arguments.length + 1];
         command[0] = "CLIENT";
         System.arraycopy(arguments, 0, command, 1, arguments.length);
-        CompletableFuture<@Nullable String> reason = new CompletableFuture<>();
+        CompletableFuture<@Nullable UnkeptReason> reason = new CompletableFuture<>();
         CompletableFuture<?> unused = AdminConnection.dispatch(
                         commands, new NestedMultiOutput<>(StringCodec.UTF8), command)
                 .whenComplete((reply, failure) -> {
@@ -83,9 +84,9 @@ record PrimaryCapabilities(
                     if (failure == null) {
                         reason.complete(null);
                     } else if (ErrorCode.of(error) == ErrorCode.NOPERM) {
-                        reason.complete(ProblemText.FORBIDDEN_CLIENT + arguments[0]);
+                        reason.complete(UnkeptReason.missingPermission(ProblemText.FORBIDDEN_CLIENT + arguments[0]));
                     } else if (ErrorReplies.isUnsupported(error)) {
-                        reason.complete("the endpoint refuses CLIENT " + arguments[0]);
+                        reason.complete(UnkeptReason.limitation("the endpoint refuses CLIENT " + arguments[0]));
                     } else {
                         reason.completeExceptionally(failure);
                     }
@@ -94,8 +95,8 @@ record PrimaryCapabilities(
     }
 
     /** The client guarantees that do not hold with this primary, each with its reason. */
-    Map<Promise, String> unkeptPromises(boolean hasHistory) {
-        Map<Promise, String> unkept = new EnumMap<>(Promise.class);
+    Map<Promise, UnkeptReason> unkeptPromises(boolean hasHistory) {
+        Map<Promise, UnkeptReason> unkept = new EnumMap<>(Promise.class);
         if (noFencingReason != null) {
             unkept.put(Promise.NO_LATE_WRITE, noFencingReason);
         }

@@ -3,6 +3,7 @@ package dev.lockstep.topology.internal.probe;
 import static dev.lockstep.topology.internal.AdminConnection.dispatch;
 
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.internal.connect.ConnectionStyle;
@@ -143,7 +144,8 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
                 lastReport == null ? -1 : lastReport.namedPrimary().epoch(),
                 lastReport == null ? "" : lastReport.flags(),
                 lastReport == null ? 0 : lastReport.replicas().size(),
-                lastReport == null ? 0 : lastReport.otherSentinels().size() + lastReport.addresslessSentinelCount());
+                lastReport == null ? 0 : lastReport.otherSentinels().size() + lastReport.addresslessSentinelCount(),
+                problem == null || problem.cause() != ProblemCause.NOT_POLLED);
     }
 
     @Override

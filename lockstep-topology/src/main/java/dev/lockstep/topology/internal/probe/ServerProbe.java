@@ -1,6 +1,5 @@
 package dev.lockstep.topology.internal.probe;
 
-import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException;
@@ -49,7 +48,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     private boolean attempted;
     private boolean everReplied;
     private boolean failoverSuspected;
-    private @Nullable Problem problem = Problem.temporarilyUnreachable(Node.NOT_ASKED);
+    private @Nullable Problem problem = Problem.NOT_POLLED;
 
     ServerProbe(NodeAddress address, ProbeContext context, ConnectionStyle style, Supplier<CompletionStage<C>> opener) {
         this.address = address;

@@ -36,6 +36,7 @@ public final class SwitchoverContext implements AutoCloseable {
     private final TopologyWatcher watcher;
     private final boolean acceptsDifferences;
     private final Consumer<String> progress;
+    private final Consumer<String> warnings;
     private final AdminConnections connections;
     private final LongSupplier clock;
     private volatile boolean cancelRequested;
@@ -46,10 +47,12 @@ public final class SwitchoverContext implements AutoCloseable {
             AdminConnections connections,
             LongSupplier clock,
             boolean acceptsDifferences,
-            Consumer<String> progress) {
+            Consumer<String> progress,
+            Consumer<String> warnings) {
         this.watcher = watcher;
         this.acceptsDifferences = acceptsDifferences;
         this.progress = progress;
+        this.warnings = warnings;
         this.connections = connections;
         this.clock = clock;
     }
@@ -60,8 +63,10 @@ public final class SwitchoverContext implements AutoCloseable {
             LongSupplier clock,
             @Nullable NodeAddress target,
             boolean acceptsDifferences,
-            Consumer<String> progress) {
-        SwitchoverContext context = new SwitchoverContext(watcher, connections, clock, acceptsDifferences, progress);
+            Consumer<String> progress,
+            Consumer<String> warnings) {
+        SwitchoverContext context =
+                new SwitchoverContext(watcher, connections, clock, acceptsDifferences, progress, warnings);
         CompletableFuture<Switchover> result = new CompletableFuture<>();
         Thread thread = new Thread(() -> context.complete(result, target), "lockstep-switchover");
         thread.start();
@@ -128,7 +133,7 @@ public final class SwitchoverContext implements AutoCloseable {
     }
 
     void warn(String message) {
-        reportProgress(Switchover.WARNING + message);
+        warnings.accept(Switchover.WARNING + message);
     }
 
     /** Throws if the caller has asked to stop. Call it before each step that cannot be undone. */

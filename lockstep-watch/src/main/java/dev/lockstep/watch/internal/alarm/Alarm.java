@@ -113,6 +113,11 @@ public record Alarm(int schemaVersion, Instant at, String status, String name, S
                 1, Instant.ofEpochMilli(nowMillis), status, name, summary.replaceAll("\\p{Cntrl}+", " "), issue);
     }
 
+    /** Such as {@code [accepted]}. The stored format of a queued alarm has it only as the start of the summary. */
+    String label() {
+        return summary.substring(0, summary.indexOf(']') + 1);
+    }
+
     boolean hasStatus(String wanted) {
         return status.equals(wanted);
     }

@@ -67,8 +67,8 @@ record ChatFormatter(int maxBytes, UnaryOperator<String> escape) {
     private static List<String> digest(List<Alarm> alarms, long nowMillis) {
         Map<List<String>, List<Alarm>> groups = new LinkedHashMap<>();
         for (Alarm alarm : alarms) {
-            String label = alarm.summary().substring(0, alarm.summary().indexOf(']') + 1);
-            List<String> kind = List.of(label, alarm.name(), alarm.finding().code());
+            List<String> kind =
+                    List.of(alarm.label(), alarm.name(), alarm.finding().code());
             List<Alarm> group = Objects.requireNonNullElseGet(groups.remove(kind), ArrayList::new);
             group.add(alarm);
             groups.put(kind, group);

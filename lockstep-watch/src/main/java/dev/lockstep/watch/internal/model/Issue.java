@@ -4,12 +4,14 @@ import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.watch.internal.io.Json;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,13 +45,13 @@ public record Issue(
     public static List<Issue> fromFindings(List<Issue> before, List<Finding> findings, long nowMillis) {
         Map<List<String>, Instant> since = new LinkedHashMap<>();
         before.forEach(issue -> since.put(issue.identity(), issue.since));
-        Map<List<String>, Issue> issues = new LinkedHashMap<>();
+        Map<List<String>, List<Issue>> groups = new LinkedHashMap<>();
         for (Finding finding : findings) {
             Issue fresh = of(finding, Instant.ofEpochMilli(nowMillis));
-            issues.merge(
-                    fresh.identity(), of(finding, since.getOrDefault(fresh.identity(), fresh.since)), Issue::mergeWith);
+            groups.computeIfAbsent(fresh.identity(), identity -> new ArrayList<>())
+                    .add(of(finding, since.getOrDefault(fresh.identity(), fresh.since)));
         }
-        return worstFirst(List.copyOf(issues.values()));
+        return worstFirst(groups.values().stream().map(Issue::merge).toList());
     }
 
     private static Issue of(Finding finding, Instant since) {
@@ -66,9 +68,24 @@ public record Issue(
     }
 
     /** One rule may find several things at one server, such as two settings that differ. */
-    private Issue mergeWith(Issue other) {
-        String cures = cure.contains(other.cure) ? cure : cure + "\n" + other.cure;
-        return new Issue(code, severity, where, shard, server, seen + "\n" + other.seen, matters, cures, since);
+    private static Issue merge(List<Issue> group) {
+        Issue first = group.get(0);
+        String seen = group.stream().map(Issue::seen).collect(Collectors.joining("\n"));
+        String cures = group.stream()
+                .map(Issue::cure)
+                .filter(cure -> !cure.isEmpty())
+                .distinct()
+                .collect(Collectors.joining("\n"));
+        return new Issue(
+                first.code,
+                first.severity,
+                first.where,
+                first.shard,
+                first.server,
+                seen,
+                first.matters,
+                cures,
+                first.since);
     }
 
     /** Merges lists. Of two issues with the same identity, the first is kept. */

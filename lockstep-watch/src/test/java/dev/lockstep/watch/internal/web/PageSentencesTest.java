@@ -54,7 +54,7 @@ class PageSentencesTest {
                                 "ClosedFileUploader|BackupMetadataReader|ChecksummedText|SourceHealth|AbandonmentWatcher|StaleMarkerFile")));
         MADE.addAll(Sentences.passedTo("describe", sources("sync", "StoppedCopyDetector")));
         MADE.addAll(Sentences.passedTo(
-                "RetryLaterException|noReplyError|slotsMoving|SlotsMovedException|WriteFailure|reportBlocked|reportTransientFailure|onTransientFailure|onSessionFailed|startOver",
+                "RetryLaterException|unanswered|noReplyError|slotsMoving|SlotsMovedException|WriteFailure|reportBlocked|reportTransientFailure|onTransientFailure|onSessionFailed|startOver",
                 sources("sync", ".*")));
         MADE.addAll(Sentences.passedTo("blockedReason", sources("sync", "ShardCopy")));
         MADE.addAll(Sentences.passedTo("Comparison", sources("cli", "PeriodicComparison")));
